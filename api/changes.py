@@ -16,11 +16,11 @@ from ..models.errors import InputError, KubestowError
 from ..models.inputs.changes import ChangeSet
 from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import ADD_NODE, StepCosts
-from ..models.memory import collection_paused
 from ..models.other_systems import baseline_notes
 from ..models.results.rebalance import GOALS
+from ..runtime.memory import collection_paused
+from ..runtime.timetable import Timetable
 from ..solver.failures import collecting_errors
-from ..solver.timetable import Timetable
 from .advice import Advice
 from .arguments import require_integer, require_list, require_one_of, require_string
 from .clusters import Cluster, Instance, cluster_from, planner_cluster
@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     from ..models.results.suggest import SuggestDocument
     from ..models.results.what_if import WhatIf
     from ..models.snapshot import Snapshot
-    from ..planners.diagnosis.drain_fixes.attempt import Attempt
+    from ..planners.drain.fixes.attempt import Attempt
     from ..solver.options import ProgressCallback
     from .extension_blocks import ExtensionBlock
 
@@ -91,8 +91,8 @@ def suggest(
     from ..instances.inputs.step_costs import load_costs
     from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.node_groups.templates import load_templates
-    from ..planners.diagnosis.suggest.question import suggest as find_suggestions
-    from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
+    from ..planners.suggest.question import suggest as find_suggestions
+    from ..planners.suggest.suggest_options import SuggestOptions
 
     require_integer("alternatives", alternatives, 1)
     if name is not None:
@@ -139,7 +139,7 @@ def what_if(
     from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.what_if.apply import apply_changes
     from ..instances.what_if.file import load_changes, read_changes
-    from ..planners.comparison.what_if import what_if as solve_all
+    from ..planners.what_if.answer import what_if as solve_all
 
     def read(item: object) -> ChangeSet:
         if isinstance(item, ChangeSet):
@@ -200,13 +200,13 @@ def drain(
     moves : MoveOptions, optional
         Overrides of which pods are movable.
     """
+    from ..comparison.new_pods import with_new_pods_running
     from ..models.moves import MoveOptions
     from ..models.selector_text import parse_selector
     from ..planners.apply.execution import execution_in_time
-    from ..planners.disruption.moves.drain import plan_drain
-    from ..planners.disruption.moves.node_selection import chosen_nodes, cordoned_by_others
-    from ..planners.disruption.moves.task import DrainOptions
-    from ..planners.disruption.new_pods import with_new_pods_running
+    from ..planners.drain.drain import plan_drain
+    from ..planners.moves.node_selection import chosen_nodes, cordoned_by_others
+    from ..planners.moves.task import DrainOptions
 
     if nodes is not None:
         require_list("nodes", nodes)
@@ -248,7 +248,7 @@ def drain(
         **progress_arguments(progress),
     )
     if answer.verdict != "possible" and not answer.stats.interrupted:
-        from ..planners.diagnosis.drain_fixes.search import with_drain_fixes
+        from ..planners.drain.fixes.search import with_drain_fixes
 
         watch = observer(progress).watch
         answer = with_drain_fixes(answer, snapshot, request, options, timetable, watch, _conditions_after_fix)
@@ -287,11 +287,11 @@ def rebalance(
     moves : MoveOptions, optional
         Overrides of which pods are movable.
     """
+    from ..comparison.new_pods import with_new_pods_running
     from ..models.moves import MoveOptions
     from ..planners.apply.execution import execution_in_time
-    from ..planners.disruption.new_pods import with_new_pods_running
-    from ..planners.disruption.rebalance.api import rebalance as search_moves
-    from ..planners.disruption.rebalance.round import MoveRequest
+    from ..planners.rebalance.api import rebalance as search_moves
+    from ..planners.rebalance.round import MoveRequest
 
     require_one_of("goal", goal, GOALS)
     if max_moves is not None:
@@ -349,7 +349,7 @@ def provision(
     from ..instances.node_groups.pool_rules import PoolRules
     from ..instances.what_if.apply import apply_changes
     from ..models.inputs.purchases import MAX_TOTAL_PRICE, in_millionths
-    from ..planners.capacity.provision.answer import provision as plan_purchase
+    from ..planners.provision.answer import provision as plan_purchase
 
     catalogue = _catalogue(node_groups)
     begin = observer(progress).begin
@@ -410,7 +410,7 @@ def consolidate(
     """
     from ..instances.node_groups.pool_rules import PoolRules
     from ..instances.what_if.apply import apply_changes
-    from ..planners.capacity.consolidate.answer import consolidate as plan_consolidation
+    from ..planners.consolidate.answer import consolidate as plan_consolidation
 
     catalogue = _catalogue(node_groups)
     begin = observer(progress).begin
@@ -441,7 +441,7 @@ def consolidate(
 
 def _conditions_after_fix(attempt: Attempt) -> tuple[VerdictCondition, ...]:
     """Return the conditions that `drain` would list after a fix, and those of the fix's new nodes."""
-    from ..planners.disruption.new_pods import pending_pod_conditions
+    from ..comparison.new_pods import pending_pod_conditions
 
     answer, snapshot = attempt.answer, attempt.snapshot
     return merged_conditions(
@@ -465,10 +465,10 @@ def _advice_on_running_pods(
     answer: MoveAnswer, cluster: Cluster, timetable: Timetable, snapshot: Snapshot
 ) -> Advice[MoveAnswer]:
     """Finish an answer that places no pending pod. In `snapshot`, the cluster's expanded pods run."""
+    from ..comparison.new_pods import pending_pod_conditions, pending_pod_notes
     from ..models.moves import NEW_PODS_RUN
     from ..models.results.drain import Drain
-    from ..planners.check.move_answers import emptied_nodes
-    from ..planners.disruption.new_pods import pending_pod_conditions, pending_pod_notes
+    from ..planners.moves.move_answers import emptied_nodes
 
     if snapshot is not cluster.snapshot:
         answer = answer.model_copy(update={"assumptions": (NEW_PODS_RUN, *answer.assumptions)})

@@ -11,9 +11,9 @@ from ..models.extensions import ACTIVE
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, DEFAULT_RELEASE_NOTE, KubeVersion
 from ..models.notes import Note
 from ..models.plan_model import LoadOptions
-from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
 from ..models.tiers import CUSTOM_TIERS
+from ..runtime.progress import ProgressListener, ignore_progress
 from .arguments import require_integer, require_list, require_one_of, require_string
 from .frames import Frame, frame
 from .shown import Shown
@@ -300,8 +300,8 @@ def with_release(snapshot: Snapshot, version: KubeVersion | None) -> Snapshot:
 def _finish_loading(
     snapshot: Snapshot, version: KubeVersion | None, profiles: Mapping[str, str] | None
 ) -> Cluster:
+    from ..comparison.first_attempt import after_first_attempt
     from ..instances.profiles import with_profiles
-    from ..planners.first_attempt import after_first_attempt
 
     return Cluster(after_first_attempt(with_release(with_profiles(snapshot, profiles or {}), version)))
 
@@ -325,7 +325,7 @@ def cluster(
     KubestowError
         If an object is invalid or duplicated.
     """
-    from ..planners.first_attempt import after_first_attempt
+    from ..comparison.first_attempt import after_first_attempt
     from .builders.rounds import snapshot_of
     from .checks import admissible
 

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ..models.errors import KubestowError
-from ..models.output_file import write_file
 from ..models.results.regress import SchedulerLog
+from ..runtime.output_file import write_file
 
 if TYPE_CHECKING:
     from ..models.results.regress import Regression

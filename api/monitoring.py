@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable
 
 from ..models.errors import KubestowError, is_interrupt
-from ..models.memory import collect_if_due
+from ..runtime.memory import collect_if_due
 from ..solver.options import SolveOptions
 from .clusters import Cluster
 
@@ -32,7 +32,7 @@ class Monitor:
 
     def round(self) -> bool:
         """Read and solve one round; return whether an interrupt ended it early."""
-        from ..planners.comparison.round_measures import measured
+        from ..planners.round_measures import measured
 
         collect_if_due()
         self.metrics.record_start()

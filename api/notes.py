@@ -189,7 +189,7 @@ def conditions_for_moves(
 ) -> tuple[VerdictCondition, ...]:
     """Return the conditions on an answer's pods, and the input's gaps that could change its moves."""
     from ..models.results.drain import Drain
-    from ..planners.check.move_answers import emptied_nodes
+    from ..planners.moves.move_answers import emptied_nodes
 
     conditions = conditions_for_answer(answer, snapshot)
     if isinstance(answer, Drain):

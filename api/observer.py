@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from ..models.progress import ProgressListener, ignore_progress
+from ..runtime.progress import ProgressListener, ignore_progress
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -7,8 +7,8 @@ from contextvars import ContextVar
 from functools import wraps
 from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
-from ..models.memory import collect_if_due
 from ..models.protected_inputs import protecting_inputs
+from ..runtime.memory import collect_if_due
 from .extension_blocks import registered_blocks
 
 if TYPE_CHECKING:

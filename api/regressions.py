@@ -7,15 +7,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ..comparison.compare import regressions
 from ..instances.parsing.files import read_file
 from ..models.errors import KubestowError
 from ..models.plan import Comparison, Plan
-from ..planners.comparison.compare import regressions
 from ..reports.files.document import read_document, validated
 
 if TYPE_CHECKING:
-    from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
+    from ..runtime.progress import ProgressListener
     from ..solver.options import SolveOptions
     from ..studies.external import ExternalScheduler
     from .clusters import Cluster

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 from ..framework.build import build_cluster
 from ..models.extensions import differing_rules
 from ..models.other_systems import without_reservations
-from ..models.progress import ProgressListener, ignore_progress
 from ..models.tiers import preference_among
-from ..solver.plans.device_allocations import chosen_devices
-from ..solver.plans.outcome import SolvedRound
-from ..solver.plans.replay import ReplayFailure, moves_of, outcome_of, replay, replay_moves
+from ..outcomes.device_allocations import chosen_devices
+from ..outcomes.outcome import SolvedRound
+from ..outcomes.replay import ReplayFailure, moves_of, outcome_of, replay, replay_moves
+from ..runtime.progress import ProgressListener, ignore_progress
 
 if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster

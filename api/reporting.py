@@ -14,6 +14,7 @@ from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.kube_version import KubeVersion
 from ..models.results.study import Study
+from ..outcomes.replay import ReplayFailure
 from ..reports.html.reading import (
     EXPECTED_DOCUMENT,
     INSTALL,
@@ -30,7 +31,6 @@ from ..reports.plots.images import save
 from ..reports.plots.studies import figure_of, images_of
 from ..reports.rounds.outcomes import SAME_RULES
 from ..reports.studies.formats import statistics_csv, statistics_latex, statistics_markdown
-from ..solver.plans.replay import ReplayFailure
 from ..studies.folder import MANIFEST
 from ..studies.report import report_of
 from ..studies.statistics.bootstrap import Bootstrap
@@ -39,10 +39,10 @@ from .reopen import reopen
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ..models.progress import ProgressListener
     from ..models.results.study_report import StudyReport
     from ..models.snapshot import Snapshot
-    from ..solver.plans.outcome import SolvedRound
+    from ..outcomes.outcome import SolvedRound
+    from ..runtime.progress import ProgressListener
 
 
 def read_result(path: str) -> Document | ChangeAnswer:

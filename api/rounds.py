@@ -17,6 +17,12 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Unpack, overload
 
+from ..comparison.harm.notes import rights_notes, shortfall_notes, victim_notes
+from ..comparison.harm.preemptions import Preemptions
+from ..comparison.harm.shortfall import losses_to
+from ..diagnosis.causes.evidence import contradictions, observations, scheduler_faults
+from ..diagnosis.causes.root_cause import root_cause
+from ..diagnosis.causes.summary import cause_of_pod, pending_summary
 from ..models.conditions import claim_conditions, conditions_of
 from ..models.errors import KubestowError
 from ..models.eviction_limits import PodSelector
@@ -24,17 +30,11 @@ from ..models.lifecycle.missing_claims import CLAIMS_NOT_CREATED
 from ..models.moves import MoveOptions
 from ..models.other_systems import baseline_notes
 from ..models.plan_model import VerdictCondition
-from ..planners.causes.evidence import contradictions, observations, scheduler_faults
-from ..planners.causes.root_cause import root_cause
-from ..planners.causes.summary import cause_of_pod, pending_summary
-from ..planners.certificates.certifier import certify
-from ..planners.harm.notes import rights_notes, shortfall_notes, victim_notes
-from ..planners.harm.preemptions import Preemptions
-from ..planners.harm.shortfall import losses_to
 from ..reports.diagnosis.evidence import contradiction_notes
 from ..reports.diagnosis.wording import root_cause_document
-from ..solver.deadline import NEVER, Deadline
+from ..runtime.deadline import NEVER, Deadline
 from ..solver.failures import collecting_errors
+from ..solver.proofs.certifier import certify
 from .arguments import require_integer, require_string
 from .builders.pods import PodBuilder
 from .checks import with_defaults_and_priority
@@ -55,8 +55,8 @@ if TYPE_CHECKING:
     from ..models.pending import PendingCause
     from ..models.plan import Comparison, Plan, Upgrade
     from ..models.snapshot import Snapshot
+    from ..outcomes.outcome import SolvedRound
     from ..solver.options import ProgressCallback, SolveOptions
-    from ..solver.plans.outcome import SolvedRound
     from ..studies.external import ExternalScheduler, SchedulerFunction
     from .extension_blocks import ExtensionBlock
 
@@ -104,14 +104,14 @@ def solve(
     KubestowError
         If the input is invalid or uses an unsupported feature.
     """
-    from ..models.output_file import output_file, require_writable
-    from ..planners.comparison.analyses import run_analysed
+    from ..comparison.analyses import run_analysed
+    from ..runtime.output_file import output_file, require_writable
     from ..solver.round import RoundRequest
 
     options = replace(search_options(search, one_round=True), certifier=certify)
     cluster = weighted(cluster_from(instance), weight_by)
     if export_model is not None:
-        from ..planners.model_export import exported, require_format
+        from ..solver.model_export import exported, require_format
 
         require_format(str(export_model))
         require_writable(str(export_model))
@@ -182,7 +182,7 @@ def _causes(
 ) -> tuple[PendingCause, ...]:
     if not solved.plan.unschedulable:
         return ()
-    from ..planners.diagnosis.suggest.conflicts import causes_with_conflicts
+    from ..diagnosis.conflicts import causes_with_conflicts
 
     return causes_with_conflicts(solved, better, deadline)
 
@@ -259,7 +259,7 @@ def compare(
     scheduler, scheduler_timeout
         In place of `placements`, a scheduler to run, as in `Study`.
     """
-    from ..planners.comparison.reschedule import compare_rescheduled
+    from ..planners.rebalance.reschedule import compare_rescheduled
 
     options = replace(search_options(search, one_round=True), certifier=certify)
     cluster = weighted(cluster_from(instance), weight_by)
@@ -306,7 +306,7 @@ def compare(
 
 def _compare_releases(snapshot: Snapshot, version: KubeVersion, progress: ProgressCallback | None) -> Upgrade:
     """Compare kube-scheduler's results in the cluster's release and in another."""
-    from ..planners.comparison.upgrade import upgrade
+    from ..comparison.upgrade import upgrade
 
     if version == snapshot.kube_version:
         raise KubestowError(f"against: must differ from the cluster's release, {version}")
@@ -322,8 +322,8 @@ def _compare_schedulers(
     without_evictions: bool,
 ) -> Comparison:
     """Compare the optimal plan with kube-scheduler's, and with another scheduler's `placements` if given."""
+    from ..comparison.compare import compare as compare_both
     from ..planners.apply.preconditions import with_preconditions
-    from ..planners.comparison.compare import compare as compare_both
 
     return compare_both(
         snapshot,
@@ -408,7 +408,7 @@ def why(
     cores : int
         The maximum number of minimal sets of blocking rules to find.
     """
-    from ..planners.diagnosis.why.question import why as ask
+    from ..diagnosis.why.question import why as ask
     from ..reports.diagnosis.why import describe_placement
 
     def placeable(partial_answer: dict[str, Any]) -> None:
@@ -456,7 +456,7 @@ def explain(
     alone : bool
         Whether the pod is tried before all others instead of at its turn.
     """
-    from ..framework.runs.explain import explain as explain_pod
+    from ..diagnosis.trace import explain as explain_pod
     from ..instances.notes.missing_kinds import missing_kinds_for_pod
 
     require_string("pod", pod)
@@ -499,7 +499,7 @@ def pending(
 
     `search` is as in `solve`, but the time limit is 10 seconds by default.
     """
-    from ..planners.diagnosis.suggest.fixes import with_fixes
+    from ..planners.suggest.fixes import with_fixes
 
     search.setdefault("time_limit", _PENDING_SECONDS)
     options, cluster = search_options(search), cluster_from(instance)
@@ -545,8 +545,8 @@ def fit(
     from ..models.inputs.template import Template
     from ..models.kubernetes.admission import PriorityClasses
     from ..models.lifecycle.pod_factory import PodFactory
-    from ..planners.capacity.fit import FitOptions
-    from ..planners.capacity.fit import fit as fit_copies
+    from ..planners.fit.copies import FitOptions
+    from ..planners.fit.copies import fit as fit_copies
 
     if most is not None:
         require_integer("most", most, 1)

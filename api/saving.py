@@ -13,9 +13,9 @@ from ..instances.live.cluster import Target, connected
 from ..instances.live.fetch import ClusterReader
 from ..instances.saved_objects import raw_objects
 from ..models.errors import KubestowError
-from ..models.progress import ProgressListener
 from ..reports.files.manifests import format_of, prepare_folder, write_manifests
 from ..reports.files.snapshot_file import snapshot_file
+from ..runtime.progress import ProgressListener
 
 
 class Saved(NamedTuple):

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..models.output_file import write_file
 from ..reports.studies.shrunk import case_text
-from ..solver.deadline import Deadline
+from ..runtime.deadline import Deadline
+from ..runtime.output_file import write_file
 from ..studies.regress.scheduler import as_recorded
 from ..studies.services import reusing_services
 from ..studies.shrinking.shrink import Shrunk, shrink

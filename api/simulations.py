@@ -21,16 +21,16 @@ from ..models.extensions import ACTIVE, attributed
 from ..models.inputs.scenario import SECOND, Put, Scenario
 from ..models.kubernetes.features import FeatureGates
 from ..models.other_systems import baseline_notes
-from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import versioned
-from ..models.progress import ProgressListener, ignore_progress
 from ..models.results.study import GIVEN
 from ..models.schedulers import BUILT_IN_SCHEDULERS
 from ..models.snapshot import Snapshot
-from ..planners.over_time.scenarios import Decide, require_runnable, scenario_conditions, simulation_of
+from ..planners.simulate.scenarios import Decide, require_runnable, scenario_conditions, simulation_of
 from ..reports.files.document import as_json
 from ..reports.files.job_table import check_table_name, table_content
 from ..reports.terminal.progress import ProgressReport
+from ..runtime.output_file import OutputFile, output_file
+from ..runtime.progress import ProgressListener, ignore_progress
 from ..simulation import prometheus
 from ..simulation.job_table import job_rows
 from ..simulation.summary import document_of

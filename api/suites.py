@@ -19,9 +19,9 @@ from ..instances.suites.inputs import load_round
 from ..models.errors import InputError, KubestowError
 from ..models.eviction_limits import EvictionLimits
 from ..models.inputs.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
-from ..models.output_file import output_file, write_file
 from ..models.results.regress import Regression, TimedInstance, Timing
 from ..reports.files.suite_file import known_text, suite_text, with_scheduler
+from ..runtime.output_file import output_file, write_file
 from ..solver.options import SolveOptions
 from ..studies.external import ExternalScheduler
 from ..studies.regress.against_greedy import against_greedy

@@ -124,7 +124,7 @@ def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Finding]:
         snapshot = replace(snapshot, ignores_custom_tiers=True)
     assumptions = document.get("assumptions")
     if isinstance(assumptions, list | tuple) and NEW_PODS_RUN in assumptions:
-        from ..planners.disruption.new_pods import with_new_pods_running
+        from ..comparison.new_pods import with_new_pods_running
 
         snapshot = with_new_pods_running(snapshot)
     findings = check_document(snapshot, document)

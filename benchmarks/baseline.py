@@ -16,8 +16,8 @@ from kubestow.framework.index.cluster import Cluster
 from kubestow.framework.state.state import State
 from kubestow.instances.generators import generated
 from kubestow.instances.manifests import load_snapshot
-from kubestow.models.output_file import write_file
 from kubestow.models.snapshot import Snapshot
+from kubestow.runtime.output_file import write_file
 
 from .registry import BenchSpec, Column, register
 from .runner import resident_mb

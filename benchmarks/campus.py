@@ -3,12 +3,13 @@
 from functools import partial
 from typing import Any
 
+from kubestow.comparison.first_attempt import after_first_attempt
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.plan import Plan, Rights
 from kubestow.models.tiers import kind_of, level_tier
-from kubestow.planners.first_attempt import after_first_attempt
-from kubestow.solver.api import SolveOptions, solve_both_rounds
+from kubestow.solver.api import solve_both_rounds
+from kubestow.solver.options import SolveOptions
 
 from .gaps import WIDE_GAP_COLUMNS, second_search
 from .gate.campus import campus_cluster

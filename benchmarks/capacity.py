@@ -8,9 +8,9 @@ from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import Catalogue
 from kubestow.models.kubernetes.node import ZONE
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.capacity.provision.answer import provision
-from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.round import MoveRequest
+from kubestow.planners.provision.answer import provision
+from kubestow.planners.rebalance.api import rebalance
+from kubestow.planners.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, register

@@ -9,7 +9,7 @@ from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import Catalogue
 from kubestow.models.kubernetes.node import ZONE
-from kubestow.planners.capacity.consolidate.answer import consolidate
+from kubestow.planners.consolidate.answer import consolidate
 from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, register

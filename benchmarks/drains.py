@@ -5,8 +5,8 @@ from typing import Any
 
 from kubestow.instances.generators.generated import pool
 from kubestow.instances.manifests import snapshot_of
-from kubestow.planners.disruption.moves.drain import plan_drain
-from kubestow.planners.disruption.moves.task import DrainOptions
+from kubestow.planners.drain.drain import plan_drain
+from kubestow.planners.moves.task import DrainOptions
 
 from .registry import BenchSpec, Column, register
 

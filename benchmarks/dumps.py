@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from kubestow.models.output_file import output_file
+from kubestow.runtime.output_file import output_file
 
 START = datetime(2026, 3, 1, 8, tzinfo=UTC)
 PODS_PER_NODE = 30

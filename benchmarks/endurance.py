@@ -7,7 +7,7 @@ from typing import Any
 
 import kubestow as ks
 from kubestow.api.monitoring import Monitor
-from kubestow.models.output_file import write_file
+from kubestow.runtime.output_file import write_file
 from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, register

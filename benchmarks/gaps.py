@@ -6,8 +6,9 @@ import kubestow as ks
 from kubestow.instances.generators.fleet.shapes import SHAPES
 from kubestow.models.plan import Plan, Tier
 from kubestow.models.snapshot import Snapshot
-from kubestow.solver.api import SolveOptions, solve_greedy, solve_round
-from kubestow.solver.plans.outcome import SolvedRound
+from kubestow.outcomes.outcome import SolvedRound
+from kubestow.solver.api import solve_greedy, solve_round
+from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, FurtherTable, register
 

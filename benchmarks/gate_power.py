@@ -13,9 +13,9 @@ from kubestow.framework.definitions import names
 from kubestow.framework.definitions.default_plugins import FILTER, PLUGINS, SCORE
 from kubestow.instances import catalogue
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
-from kubestow.models.output_file import write_file
 from kubestow.models.snapshot import Snapshot
 from kubestow.reports.studies.regress import verdict_of
+from kubestow.runtime.output_file import write_file
 from kubestow.solver.api import solve_greedy
 
 from .real_scheduler import decisions, missing_program

@@ -13,11 +13,11 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.output_file import write_file
 from kubestow.reports.plots.images import render_figure
+from kubestow.runtime.output_file import write_file
 from kubestow.solver.api import solve
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.options import Progress, SolveOptions
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
 
 from .registry import BenchSpec, Column, Row, register
 

@@ -5,12 +5,12 @@ from pathlib import Path
 from typing import Any
 
 import kubestow as ks
+from kubestow.comparison.first_attempt import after_first_attempt
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.plan import Comparison, Plan
 from kubestow.models.snapshot import Snapshot
 from kubestow.models.tiers import kind_of
-from kubestow.planners.first_attempt import after_first_attempt
 from kubestow.reports.rounds.outcomes import n_running
 
 from .gate.campus import campus_cluster

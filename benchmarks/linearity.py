@@ -15,12 +15,12 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.instances.manifests import parse_snapshot, snapshot_of
-from kubestow.models.memory import collection_paused
 from kubestow.models.plan import Stats
-from kubestow.solver.ordering.components import relations_of
-from kubestow.solver.plans.document import build_plan
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.replay import replay
+from kubestow.outcomes.document import build_plan
+from kubestow.outcomes.replay import replay
+from kubestow.runtime.memory import collection_paused
+from kubestow.solver.baseline import greedy_outcome
+from kubestow.solver.decoder.components import relations_of
 
 from .registry import BenchSpec, Column, FurtherTable, Row, register
 from .rules import RULES, round_with

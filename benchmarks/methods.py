@@ -16,7 +16,7 @@ from dataclasses import asdict, dataclass, field
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from kubestow.solver.deadline import Deadline
+from kubestow.runtime.deadline import Deadline
 
 from .registry import Column, Row
 
@@ -184,10 +184,10 @@ def _plan_fields(plan: Plan) -> dict[str, Any]:
 def _run_baseline_solver(method: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[str, Any]:
     from kubestow.encoders.build import build_problem
     from kubestow.framework.build import build_cluster
-    from kubestow.solver.ordering.sequencer import Sequencer
-    from kubestow.solver.plans.nominations import derive_nominations
-    from kubestow.solver.plans.objective import evaluate_outcome
-    from kubestow.solver.plans.replay import inadmissible
+    from kubestow.outcomes.nominations import derive_nominations
+    from kubestow.outcomes.objective import evaluate_outcome
+    from kubestow.outcomes.replay import inadmissible
+    from kubestow.solver.decoder.sequencer import Sequencer
 
     problem = build_problem(build_cluster(snapshot))
     module = import_module(BASELINE_SOLVERS[method])

@@ -6,7 +6,7 @@ from typing import Any, Final
 import kubestow as ks
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.runtime.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.array_search import new_local_search

@@ -13,7 +13,7 @@ from kubestow.models.inputs.scenario import Scenario
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
 from kubestow.models.schedulers import BUILT_IN_SCHEDULERS
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.over_time.scenarios import simulated_summary
+from kubestow.planners.simulate.scenarios import simulated_summary
 from kubestow.solver.options import SolveOptions
 
 from .datasets.files import data_folder, find_file, read_lines

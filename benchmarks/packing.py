@@ -9,7 +9,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.snapshot import Snapshot
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
+from kubestow.solver.baseline import greedy_outcome
 
 from .methods import BASELINE_SOLVERS, HEADINGS, Result, is_better, run_methods
 from .registry import BenchSpec, Column, Row, register

@@ -7,8 +7,8 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Final
 
-from kubestow.models.cpus import available_cpus
-from kubestow.models.output_file import write_file
+from kubestow.runtime.cpus import available_cpus
+from kubestow.runtime.output_file import write_file
 
 from .registry import BenchSpec
 from .revision import UNKNOWN

@@ -12,8 +12,9 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.fleet.shapes import SHAPES
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.snapshot import Snapshot
-from kubestow.solver.api import SolveOptions, solve_round
+from kubestow.solver.api import solve_round
 from kubestow.solver.arrays.round_model import array_model
+from kubestow.solver.options import SolveOptions
 
 from .midsize.examination import faults_of, faults_of_relaxation
 from .midsize.mutants import MUTANTS, changes, mutated

@@ -10,7 +10,7 @@ from kubestow.instances.node_groups.file import load_catalogue, read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import Catalogue
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.capacity.provision.answer import provision
+from kubestow.planners.provision.answer import provision
 from kubestow.solver.options import SolveOptions
 
 from .datasets.files import data_folder

@@ -9,7 +9,7 @@ from typing import Any, Final
 import orjson
 
 from kubestow.instances.manifests import load_snapshot
-from kubestow.models.output_file import output_file
+from kubestow.runtime.output_file import output_file
 
 from .datasets import tianchi
 from .datasets.files import data_folder, find_file

@@ -8,7 +8,8 @@ import kubestow as ks
 from kubestow.instances import catalogue
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Plan
-from kubestow.solver.api import SolveOptions, solve_greedy
+from kubestow.solver.api import solve_greedy
+from kubestow.solver.options import SolveOptions
 from kubestow.studies.control_plane.gated_fields import GATED_FIELDS
 from kubestow.studies.control_plane.manifests import Skipped
 from kubestow.studies.control_plane.servers import find_program

@@ -6,8 +6,8 @@ from typing import Any
 from kubestow.instances.generators.generated import half_used
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.results.rebalance import MoveGoal
-from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.round import MoveRequest
+from kubestow.planners.rebalance.api import rebalance
+from kubestow.planners.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, register

@@ -4,11 +4,11 @@ from collections.abc import Sequence
 from typing import Any
 
 import kubestow as ks
+from kubestow.comparison.first_attempt import after_first_attempt
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.plan import Plan, Rights
 from kubestow.models.tiers import kind_of, level_tier
-from kubestow.planners.first_attempt import after_first_attempt
 
 from .gate.campus import campus_cluster
 from .registry import BenchSpec, Column, Row, register

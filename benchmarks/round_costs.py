@@ -4,7 +4,7 @@ import time
 from collections.abc import Sequence
 from typing import Any, Final
 
-from kubestow.planners.over_time.scenarios import simulated_summary
+from kubestow.planners.simulate.scenarios import simulated_summary
 from kubestow.solver.api import load_solver
 from kubestow.solver.options import SolveOptions
 

@@ -11,7 +11,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, Final
 
-from kubestow.models.output_file import write_file
+from kubestow.runtime.output_file import write_file
 
 from . import load_all
 from .registry import BenchSpec, Case

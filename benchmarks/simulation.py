@@ -7,7 +7,7 @@ from typing import Any
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.inputs.scenario import SECOND, Arrivals, ArrivalType, Cordon, Scenario, TimedEvent
 from kubestow.models.kubernetes.pod import Pod
-from kubestow.planners.over_time.simulate import OptimalScheduler
+from kubestow.planners.simulate.simulate import OptimalScheduler
 from kubestow.simulation.engine import Simulation
 from kubestow.solver.api import load_solver
 

@@ -20,11 +20,11 @@ import kubestow as ks
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Stats
+from kubestow.outcomes.document import build_plan
+from kubestow.outcomes.outcome import Outcome, SolvedRound
+from kubestow.outcomes.replay import replay
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.node_relaxation.program import build_program
-from kubestow.solver.plans.document import build_plan
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.outcome import Outcome, SolvedRound
-from kubestow.solver.plans.replay import replay
 from kubestow.solver.search import array_search
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def main() -> None:
     stats = Stats(verified=True, admissible=outcome.admissible)
     plan = step("plan", lambda: build_plan(cluster, outcome, value, None, "greedy", stats))
     end = step("replay", lambda: replay(cluster, plan))
-    summary = import_module("kubestow.planners.causes.summary")
+    summary = import_module("kubestow.diagnosis.causes.summary")
     step("root causes", lambda: summary.pending_causes(SolvedRound(plan, outcome, cluster, end)))
     if find_spec("kubestow.solver.preferences"):  # older releases have no such pass
         step("preferences", _preference_pass(problem, outcome))
@@ -61,13 +61,13 @@ def main() -> None:
 
 def _preference_pass(problem: "Problem", outcome: Outcome) -> Callable[[], None]:
     """Return the search for preferences on the admissible part of an outcome, with its default time."""
-    from kubestow.solver.deadline import NEVER
+    from kubestow.outcomes.objective import evaluate_outcome
+    from kubestow.runtime.deadline import NEVER
+    from kubestow.runtime.timetable import preference_seconds
+    from kubestow.solver.decoder.decoding import salvage
     from kubestow.solver.options import SolveOptions
-    from kubestow.solver.ordering.decoding import salvage
-    from kubestow.solver.plans.objective import evaluate_outcome
     from kubestow.solver.polish.candidate import EditablePlan
     from kubestow.solver.polish.relocation import relocate
-    from kubestow.solver.timetable import preference_seconds
 
     array_search.new_local_search(problem, SolveOptions(), NEVER)  # the pass reuses the search's arrays
     admissible = outcome.without_roles(

@@ -4,8 +4,8 @@ from time import process_time
 from typing import Any
 
 from kubestow.instances.generators import generated
-from kubestow.planners.diagnosis.suggest.question import suggest
-from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
+from kubestow.planners.suggest.question import suggest
+from kubestow.planners.suggest.suggest_options import SuggestOptions
 from kubestow.solver.options import SolveOptions
 
 from .baseline import load_from_file

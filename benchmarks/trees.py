@@ -9,7 +9,8 @@ from typing import Any, Final
 from kubestow.instances.generators.trees import tree
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.kubernetes.kube_version import KubeVersion
-from kubestow.solver.api import SolveOptions, load_solver, solve_both
+from kubestow.solver.api import load_solver, solve_both
+from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, Row, register
 

@@ -4,8 +4,8 @@ from dataclasses import dataclass, field
 from time import process_time
 from typing import Any
 
+from kubestow.diagnosis.why.question import why
 from kubestow.instances.generators import generated
-from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.options import SolveOptions
 
 from .baseline import load_from_file

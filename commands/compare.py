@@ -183,7 +183,7 @@ def compare(
 
 
 def _require_output_file(file: str) -> None:
-    from ..models.output_file import require_writable
+    from ..runtime.output_file import require_writable
 
     if file == "-":
         raise click.UsageError("--shrink: - is a stream; name a file")

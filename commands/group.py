@@ -246,7 +246,7 @@ def _save_dump(document: Mapping[str, Any]) -> str:
     import tempfile
     from pathlib import Path
 
-    from ..models.output_file import write_file
+    from ..runtime.output_file import write_file
 
     folder = Path(tempfile.mkdtemp(prefix="kubestow-"))
     try:

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
-from ..models.held_interrupts import holding_interrupts
-from ..models.memory import bulk_allocation
+from ..runtime.held_interrupts import holding_interrupts
+from ..runtime.memory import bulk_allocation
 from .help import RAW_ARGUMENTS_KEY, shared_option
 from .inputs import write_notes
 from .options import options
@@ -201,7 +201,7 @@ def check_second_output(option: str, path: str, output: str) -> None:
     UsageError
         If it is standard output, which already receives a document or names.
     """
-    from ..models.output_file import STANDARD_OUTPUT, require_writable
+    from ..runtime.output_file import STANDARD_OUTPUT, require_writable
 
     if path == STANDARD_OUTPUT and output not in ("table", "wide"):
         raise click.UsageError(f"{option} - and -o {output} cannot both write to standard output")
@@ -210,9 +210,9 @@ def check_second_output(option: str, path: str, output: str) -> None:
 
 def save_changes(path: str, changes: Mapping[str, Any] | None, reason: str = "") -> None:
     """Write a file for `what-if --scenario`, or say why there are no changes to write."""
-    from ..models.output_file import output_file
     from ..models.plan_model import versioned
     from ..reports.files.document import as_yaml
+    from ..runtime.output_file import output_file
 
     if changes is None:
         status(f"{path} was not written: {reason}")

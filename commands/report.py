@@ -132,7 +132,7 @@ def report(
 
 
 def _write(output: str, text: str) -> None:
-    from ..models.output_file import output_file
+    from ..runtime.output_file import output_file
 
     reject_format_as_file(output)
     with output_file(output) as file:

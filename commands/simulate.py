@@ -144,7 +144,7 @@ def simulate(
     from ..api import simulations
     from ..api.clusters import Cluster
     from ..instances import scenarios
-    from ..models.output_file import require_writable
+    from ..runtime.output_file import require_writable
 
     schedulers, search = _schedulers(scheduler), read_search_options(cli_options)
     if scenario is None and is_kubectl_plugin():

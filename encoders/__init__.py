@@ -16,10 +16,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..models.checkpoints import checking
-from ..models.memory import bulk_allocation
-from ..models.progress import ProgressListener, ignore_progress
 from ..models.scoped import ScopedList
+from ..runtime.checkpoints import checking
+from ..runtime.memory import bulk_allocation
+from ..runtime.progress import ProgressListener, ignore_progress
 from . import (
     capacity,
     composite_pod_groups,

@@ -15,16 +15,16 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ..framework.index.caches import Dependency, cached
 from ..framework.index.signature import signature
-from ..framework.planning.default_limits import default_limits
-from ..framework.planning.measures.custom_tiers import custom_tiers
-from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
-from ..models.checkpoints import with_checkpoints
-from ..models.memory import bulk_allocation
-from ..models.progress import ProgressListener, ignore_progress
+from ..outcomes.default_limits import default_limits
+from ..outcomes.measures.custom_tiers import custom_tiers
+from ..outcomes.measures.weights import weights_of
+from ..runtime.checkpoints import with_checkpoints
+from ..runtime.memory import bulk_allocation
+from ..runtime.progress import ProgressListener, ignore_progress
 from . import ENCODERS
 from .device_problem import may_merge
 from .devices.build import device_problem

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import numpy as np
 
-from ..models.checkpoints import checkpoint, with_checkpoints
+from ..runtime.checkpoints import checkpoint, with_checkpoints
 from .linear import LOWEST, add_row
 from .terms import Goal, Terms
 

@@ -8,9 +8,9 @@ from numbers import Integral
 from typing import TYPE_CHECKING, Any
 
 from ..framework.index.real_names import overlay
-from ..framework.planning.measures.custom_tiers import MAX_VALUE, custom_tiers
 from ..models.errors import ExtensionError
 from ..models.extensions import attributed
+from ..outcomes.measures.custom_tiers import MAX_VALUE, custom_tiers
 from .family import Family, Relation, Tie, no_relations, no_ties
 from .terms import Terms
 

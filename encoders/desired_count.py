@@ -9,7 +9,7 @@ member, and in[g,k,d] is true if g chooses domain d of topology key k. The tier 
 In addition, room[g,n] pods must fit on n together with all other pods. Only resources and pod slots are
 checked, not devices, and nothing is checked if the profile has no resource filter.
 
-`framework.planning.measures.group_preferences.desired_count_shortfall` measures the same for a finished plan.
+`outcomes.measures.group_preferences.desired_count_shortfall` measures the same for a finished plan.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ import numpy as np
 
 from ..framework.cycle.runtime import framework_for
 from ..framework.definitions import names
-from ..framework.planning.measures.group_preferences import UNLIMITED_PODS
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.groups import Group, groups
 from ..models import tiers
+from ..outcomes.measures.group_preferences import UNLIMITED_PODS
 from .family import Family
 from .linear import add_at_most
 from .pod_groups import chosen_domain, classes_of, remaining_members, start_literal

@@ -19,7 +19,7 @@ Terminating pods cost nothing, and need a preemptor of higher priority only if t
 (`models.eviction_limits`) exclude protected pods from the victims, and add global rows:
 
     Σ evicted[v] <= evictions,    Σ violating[v] <= violations
-    Σ over the victims v that PDB b covers of evicted[v] <= cap(b)     (`framework.planning.default_limits`)
+    Σ over the victims v that PDB b covers of evicted[v] <= cap(b)     (`outcomes.default_limits`)
 
 If cap(b) is disruptionsAllowed(b), its row replaces that of the PDB.
 
@@ -34,10 +34,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..framework.definitions import names
-from ..framework.planning.default_limits import default_limits
 from ..framework.rules.eviction_units import preemptor_nodes
 from ..framework.rules.queue_preemption import may_evict, preempts_by_priority, queue_class_of
 from ..models import tiers
+from ..outcomes.default_limits import default_limits
 from .family import Family, Tie
 from .terms import Terms
 

@@ -8,7 +8,7 @@ cost is the sum of:
 
 matching(d) counts the matching pods in d in the final state. `lowest` is at most matching(d) of every domain,
 or 0 if there are fewer domains than minDomains. Minimising the cost drives `lowest` up and each excess down
-to its true value. `framework.planning.measures.skew` measures the same for a finished plan.
+to its true value. `outcomes.measures.skew` measures the same for a finished plan.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..framework.planning.measures.skew import price_without_key
+from ..outcomes.measures.skew import price_without_key
 from .terms import Terms
 from .topology_spread import SpreadGroup, spread_groups
 

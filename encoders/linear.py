@@ -17,7 +17,7 @@ from math import gcd
 from operator import mul
 from typing import TYPE_CHECKING
 
-from ..models.checkpoints import checkpoint
+from ..runtime.checkpoints import checkpoint
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

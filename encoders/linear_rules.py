@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ..models.checkpoints import with_checkpoints
 from ..models.extensions import ACTIVE
+from ..runtime.checkpoints import with_checkpoints
 from . import ENCODERS, encode
 
 if TYPE_CHECKING:

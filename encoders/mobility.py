@@ -13,9 +13,9 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
     from ..framework.definitions.arrays import Bools, Ints
-    from ..framework.planning.moves.allowances import RetryLimit
-    from ..framework.planning.moves.rules import MoveRules
     from ..models.results.rebalance import MoveGoal
+    from ..outcomes.moves.allowances import RetryLimit
+    from ..outcomes.moves.rules import MoveRules
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)

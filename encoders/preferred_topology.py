@@ -8,7 +8,7 @@ of beyond[g,k], the number of domains after the first:
     g gains a member, and a running member in d is not evicted  ->  taken[g,k,d]
 
 All nodes without the label form one domain. If beyond[g,k] > 0, the tier also has `Group.split_cost`.
-`framework.planning.measures.group_preferences.preferred_topology_excess` measures the same for a finished
+`outcomes.measures.group_preferences.preferred_topology_excess` measures the same for a finished
 plan.
 """
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
 import numpy as np
 
 from ..framework.rules.victim_levels import charged_level
-from ..models.checkpoints import checkpoint
+from ..runtime.checkpoints import checkpoint
 from .label_groups import LabelGroups
 from .node_limits import LimitField, total_of
 
@@ -168,7 +168,7 @@ class Problem:
     Attributes
     ----------
     caps : tuple of int
-        The most evictions that the default limits allow for each PDB (`framework.planning.default_limits`).
+        The most evictions that the default limits allow for each PDB (`outcomes.default_limits`).
     devices : DeviceProblem or None
         The devices and ResourceClaims, if the round needs any.
     mobility : Mobility or None
@@ -179,7 +179,7 @@ class Problem:
     levels : tuple of int
         The distinct priorities of the pending pods. Each has its own tiers in the objective.
     optional : frozenset of int
-        Nodes that exist only if the solution buys them (`planners/capacity/provision`). They start with only
+        Nodes that exist only if the solution buys them (`planners/provision`). They start with only
         DaemonSet pods.
     partial : bool
         Whether this is a subproblem that omits some pending pods. An eviction then needs no preemptor in the

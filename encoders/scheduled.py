@@ -14,8 +14,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..framework.definitions import names
-from ..framework.planning.measures.weights import placed_weight, weights_of
 from ..models import tiers
+from ..outcomes.measures.weights import placed_weight, weights_of
 from .family import Family, Tie
 from .terms import Terms
 

@@ -3,7 +3,7 @@
     skew = Σ over constraints and their domains d of max(0, count(d) − lowest − maxSkew)
 
 count(d) is the number of matching pods in d in the final state. `lowest` is at most every count(d), or 0 if
-there are fewer domains than minDomains. `framework.planning.measures.skew.total_excess` measures the same for
+there are fewer domains than minDomains. `outcomes.measures.skew.total_excess` measures the same for
 a finished plan.
 """
 
@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..framework.planning.measures.skew import running_constraints
 from ..framework.rules.spread import eligible_nodes, spread_matches
 from ..models import tiers
-from ..models.checkpoints import with_checkpoints
+from ..outcomes.measures.skew import running_constraints
+from ..runtime.checkpoints import with_checkpoints
 from .terms import Terms
 
 if TYPE_CHECKING:

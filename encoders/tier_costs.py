@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 import numpy as np
 
-from ..models.checkpoints import checkpoint, with_checkpoints
 from ..models.errors import ExtensionError
+from ..runtime.checkpoints import checkpoint, with_checkpoints
 from .context import Context
 from .custom import call_encoder, tier_terms
 from .problem import TierCosts, by_node

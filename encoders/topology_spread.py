@@ -6,7 +6,7 @@ key, effective selector, maxSkew, minDomains and eligible nodes. For each group:
     remaining(d) + bound_by(d) − lowest <= maxSkew      for every domain d that receives a carrier
     lowest <= running(d') + new_matching(d')            for every domain d'
     lowest  = 0                                         with fewer domains than minDomains
-    lowest <= the highest minimum that an order reaches (`framework.planning.spread_reach`)
+    lowest <= the highest minimum that an order reaches (`outcomes.spread_reach`)
 
 All counts cover matching, non-terminating pods on eligible nodes. `running` are those in the input, and
 `remaining` those that are not evicted. `bound_by(d)` are the new ones whose own filter enforces K's limit:
@@ -33,7 +33,6 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ..framework.definitions import names
-from ..framework.planning.spread_reach import highest_minima
 from ..framework.rules.spread import (
     SpreadConstraint,
     eligible_nodes,
@@ -41,6 +40,7 @@ from ..framework.rules.spread import (
     hard_constraints,
     spread_matches,
 )
+from ..outcomes.spread_reach import highest_minima
 from .family import Family, Relation, Tie
 from .terms import Terms
 

@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ..framework.planning.default_limits import default_limits, has_default_limits
-from ..framework.planning.measures.preferences import occupancy_test
-from ..framework.planning.rights.obstacles import never_needed_mask
 from ..framework.rules.eviction_limits import never_evict_mask
 from ..framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.rules.queue_preemption import pods_with_queue_class, queue_class_of
 from ..framework.rules.rights import is_held
 from ..framework.state.nominations import pod_priorities
-from ..models.checkpoints import checkpoint, with_checkpoints
 from ..models.kubernetes.queueing import UNQUEUED
+from ..outcomes.default_limits import default_limits, has_default_limits
+from ..outcomes.measures.preferences import occupancy_test
+from ..outcomes.rights.obstacles import never_needed_mask
+from ..runtime.checkpoints import checkpoint, with_checkpoints
 from .problem import VictimClass
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ..framework.definitions.arrays import Bools, Ints
     from ..framework.index.cluster import Cluster
     from ..framework.state.state import State
-    from ..models.progress import ProgressListener
+    from ..runtime.progress import ProgressListener
     from .mobility import Mobility
 
 # The number of victim classes between two progress reports.

@@ -19,11 +19,11 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ..models.checkpoints import checkpoint
 from ..models.extensions import ACTIVE
-from ..models.memory import bulk_allocation
-from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
+from ..runtime.checkpoints import checkpoint
+from ..runtime.memory import bulk_allocation
+from ..runtime.progress import ProgressListener, ignore_progress
 from .classes.plugin_keys import plugin_keys
 from .definitions.arrays import Ints
 from .dra.index import device_index

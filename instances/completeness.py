@@ -22,7 +22,8 @@ from ..models.kubernetes.snapshot_info import SnapshotInfo
 from ..models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim
 from ..models.lifecycle.daemons import belongs_to_node
 from ..models.lifecycle.owners import Owners, is_active
-from .parsing.objects import Objects, first_few
+from ..models.notes import first_few
+from .parsing.objects import Objects
 
 _FULL_DUMP: Final = "`kubestow snapshot -o cluster.json` makes a full dump"
 # default, kube-node-lease, kube-public and kube-system.

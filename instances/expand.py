@@ -44,9 +44,10 @@ from ..models.lifecycle.revisions import (
     template_below_partition,
 )
 from ..models.lifecycle.scaling import Vacancies, template_for
+from ..models.notes import first_few
 from ..models.snapshot import Snapshot
 from ..models.validation import object_errors
-from .parsing.objects import Objects, first_few
+from .parsing.objects import Objects
 from .size_limits import MAX_PODS, desired_pods
 
 if TYPE_CHECKING:

@@ -26,16 +26,16 @@ from ..models.lifecycle.adoption import adopted_pods
 from ..models.lifecycle.missing_claims import with_missing_claims
 from ..models.lifecycle.new_volumes import is_unsubmitted, with_new_volumes
 from ..models.lifecycle.pod_factory import with_new_pods
-from ..models.memory import bulk_allocation
-from ..models.notes import Unmodelled
-from ..models.progress import ProgressListener, ignore_progress
+from ..models.notes import Unmodelled, first_few
 from ..models.snapshot import OBJECT_FIELDS, Documents, Snapshot
+from ..runtime.memory import bulk_allocation
+from ..runtime.progress import ProgressListener, ignore_progress
 from .autoscalers import apply_minimums
 from .completeness import input_gaps, was_listed
 from .expand import expand_controllers, missing_claim_notes, owners_among, unexpanded_gaps
-from .gangs.translate import translated
+from .other_schedulers.translate import translated
 from .parsing.files import read_files
-from .parsing.objects import PROGRESS_INTERVAL, Objects, first_few
+from .parsing.objects import PROGRESS_INTERVAL, Objects
 from .written import can_read_again, with_documents, with_kept_documents
 
 _GUARDS_FROM_CLASSES = (

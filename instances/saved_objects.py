@@ -10,9 +10,9 @@ from ..models.errors import InputError
 from ..models.kubernetes.kinds import qualified_kind
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.snapshot_info import SnapshotInfo
-from ..models.memory import bulk_allocation
-from ..models.progress import ProgressListener, ignore_progress
 from ..models.validation import title
+from ..runtime.memory import bulk_allocation
+from ..runtime.progress import ProgressListener, ignore_progress
 from .completeness import SAVED_GAPS, input_gaps
 from .expand import owners_among
 from .parsing.field_pruning import pruned

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 
 from ..models.errors import KubestowError
 from ..models.kubernetes.snapshot_info import SnapshotInfo
+from ..models.notes import first_few
 from . import catalogue
 from .parsing.documents import read_documents
 from .parsing.files import BufferedPipe, MemberName, read_files
-from .parsing.objects import first_few, unroll
+from .parsing.objects import unroll
 from .parsing.simulator_export import unwrap_export
 from .written import can_read_again
 

@@ -79,3 +79,8 @@ class Unmodelled(str):
         cause = cls(f"not modelled: {what} {name}")
         cause.name, cause.about_cluster = name, about_cluster
         return cause
+
+
+def first_few(names: list[str], shown: int = 3) -> str:
+    """List the first names and count the rest."""
+    return ", ".join(names[:shown]) + (f" and {len(names) - shown} more" if len(names) > shown else "")

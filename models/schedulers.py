@@ -19,4 +19,4 @@ BUILT_IN_SCHEDULERS: Final = {
     "shortest-backfill": BuiltInScheduler(knows_run_times=True),
     "hindsight": BuiltInScheduler(knows_run_times=True),
 }
-"""`planners.over_time.scenarios.simulation_of` runs each."""
+"""`planners.simulate.scenarios.simulation_of` runs each."""

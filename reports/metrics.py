@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from prometheus_client import Metric
 
-    from ..planners.comparison.round_measures import RoundMeasures
+    from ..planners.round_measures import RoundMeasures
 
 Values = float | dict[str, float]
 """A gauge's value: one number, or a number for each value of its label."""

@@ -23,8 +23,8 @@ import numpy as np
 
 from ..framework.definitions.resources import CPU, MEMORY
 from ..framework.index.cluster import Cluster
-from ..framework.planning.packing import first_by_name, pack
 from ..framework.state.state import State
+from ..instances.node_pods import NewNodePodFactory
 from ..models.inputs.scenario import Autoscaler as Settings
 from ..models.inputs.scenario import NodeGroup
 from ..models.kubernetes.controllers import DaemonSet
@@ -36,9 +36,9 @@ from ..models.lifecycle.daemons import is_daemon, keeps_node_in_use
 from ..models.lifecycle.node_factory import NodeFactory
 from ..models.lifecycle.owners import with_metadata, with_spec
 from ..models.lifecycle.pod_factory import daemons_on
+from ..outcomes.packing import first_by_name, pack
 from .agenda import EARLY
 from .live_cluster import LiveCluster, LiveState
-from .node_pods import NewNodePodFactory
 from .randomness import derived_seed
 from .world import World
 

@@ -27,7 +27,7 @@ from ..models.kubernetes.custom import CustomResource
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
-from ..models.memory import bulk_allocation
+from ..runtime.memory import bulk_allocation
 from .agenda import EARLY, NORMAL
 from .arrivals import ArrivalStreams
 from .autoscaler import Autoscaler

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..framework.build import build_cluster
 from ..framework.events.changes import identity
-from ..framework.planning.measures.custom_tiers import custom_value
 from ..framework.queue.clock import SECOND
 from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.owners import with_spec
 from ..models.tiers import CUSTOM_TIERS
+from ..outcomes.measures.custom_tiers import custom_value
 from .snapshots import snapshot_of_store
 
 if TYPE_CHECKING:

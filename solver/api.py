@@ -11,18 +11,16 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
-from ..models.progress import ignore_progress
+from ..runtime.progress import ignore_progress
 from .options import ProgressCallback, SolveOptions
 from .round import RoundRequest, run_greedy, run_round
 
 if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from ..models.plan import Plan
-    from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
-    from .plans.outcome import Outcome, SolvedRound
-
-__all__ = ["SolveOptions", "solve", "solve_both", "solve_greedy"]
+    from ..outcomes.outcome import Outcome, SolvedRound
+    from ..runtime.progress import ProgressListener
 
 
 def solve(

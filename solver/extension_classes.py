@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..models.extensions import ACTIVE, trust_notes
-from ..models.memory import collection_paused
-from .deadline import Deadline, OutOfTime, monotonic
+from ..outcomes.measures.custom_tiers import custom_tiers
+from ..runtime.deadline import Deadline, OutOfTime, monotonic
+from ..runtime.memory import collection_paused
 
 if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ..models.errors import KubestowError, is_interrupt, is_out_of_memory
-from .deadline import OutOfTime
+from ..runtime.deadline import OutOfTime
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

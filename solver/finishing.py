@@ -6,7 +6,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from .deadline import NEVER, Deadline, OutOfTime, uninterrupted
+from ..runtime.deadline import NEVER, Deadline, OutOfTime, uninterrupted
 from .failures import containing_errors
 from .polish.candidate import EditablePlan
 from .polish.filling import fill_free_capacity

@@ -9,24 +9,24 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Self
 
-from ..framework.planning.default_limits import NO_HARM, greedy_harm, may_do_harm, set_greedy_harm
-from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
-from ..framework.planning.rights.obstacles import may_preempt_under_rights
 from ..framework.state.state import State
-from ..models.held_interrupts import allowing_interrupts
 from ..models.plan import Plan, Stats
-from ..models.progress import ignore_progress
+from ..outcomes.default_limits import NO_HARM, greedy_harm, may_do_harm, set_greedy_harm
+from ..outcomes.measures.soft_constraints import unmet_soft_constraints
+from ..outcomes.objective import end_state
+from ..outcomes.outcome import SolvedRound
+from ..outcomes.replay import replay_moves
+from ..outcomes.rights.obstacles import may_preempt_under_rights
+from ..runtime.deadline import Deadline, monotonic
+from ..runtime.greedy_pace import GreedyPace
+from ..runtime.held_interrupts import allowing_interrupts
+from ..runtime.progress import ignore_progress
+from .baseline import GreedyResult, greedy_outcome
 from .cycle_loops import prepare_greedy
-from .deadline import Deadline, monotonic
 from .engines.engine import BackgroundTask, has_spare_core
 from .engines.shared_round import SharedRound
 from .failures import containing_errors
-from .greedy_pace import GreedyPace
 from .greedy_variants import run_variants
-from .plans.greedy_baseline import GreedyResult, greedy_outcome
-from .plans.objective import end_state
-from .plans.outcome import SolvedRound
-from .plans.replay import replay_moves
 from .replayed_plan import replayed_plan
 from .round_clock import RoundClock
 from .spare_core import ExpectedEnd, SpareCoreTask
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ..framework.index.cluster import Cluster
-    from ..models.progress import ProgressListener
+    from ..runtime.progress import ProgressListener
 
 #: The wait for greedy's process, as named in the progress line and in the note about a late run.
 WAITING_PHASE: Final = "waiting for greedy"

@@ -14,23 +14,23 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..framework.definitions.names import NODE_RESOURCES_FIT
-from ..framework.planning.default_limits import exceeded_default_limit
 from ..models.kubernetes.config import NodeResourcesFitArgs, PluginConfig, ScoringStrategy
 from ..models.plan import GreedyVariant
 from ..models.tiers import is_built_in_cost, kind_of
-from .deadline import Deadline, OutOfTime, monotonic
-from .plans.greedy_baseline import GreedyRun, greedy_outcome
-from .plans.objective import evaluate_outcome
-from .plans.replay import replay_moves
-from .work import READING, metering
+from ..outcomes.default_limits import exceeded_default_limit
+from ..outcomes.objective import evaluate_outcome
+from ..outcomes.replay import replay_moves
+from ..runtime.deadline import Deadline, OutOfTime, monotonic
+from ..runtime.work import READING, metering
+from .baseline import GreedyRun, greedy_outcome
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from ..framework.definitions.profile import Profile
     from ..framework.index.cluster import Cluster
+    from .baseline import GreedyResult
     from .options import SolveOptions
-    from .plans.greedy_baseline import GreedyResult
 
 # The share of the time or work limit for the runs with other settings, and for those with other luck.
 _SHARES: Final = {"scoring": 0.25, "ties": 0.05, "order": 0.05}

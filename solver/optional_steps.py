@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Self, TypeAlias, TypeVar, cast
 
-from ..models.held_interrupts import allowing_interrupts
-from ..models.memory import collection_paused
-from .deadline import NEVER, Deadline, OutOfTime
+from ..runtime.deadline import NEVER, Deadline, OutOfTime
+from ..runtime.held_interrupts import allowing_interrupts
+from ..runtime.memory import collection_paused
 from .engines.engine import BackgroundTask
 from .failures import collecting_errors, containing_errors, report
 

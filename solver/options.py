@@ -6,11 +6,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from ..models.cpus import available_cpus
 from ..models.errors import OptionError
 from ..models.eviction_limits import EvictionLimits
 from ..models.search_methods import option_name, parse_methods
 from ..models.tiers import PREFERENCES
+from ..runtime.cpus import available_cpus
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ..models.certificate import Certificate
     from ..models.plan import Plan
     from ..models.snapshot import Snapshot
-    from .deadline import Deadline
+    from ..runtime.deadline import Deadline
 
     Certifier = Callable[[Cluster, Plan, Deadline], Iterable[Certificate]]
 

@@ -9,33 +9,33 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ..framework.planning.default_limits import exceeded_default_limit, limits_of
-from ..framework.planning.rights.obstacles import may_preempt_under_rights
 from ..models.errors import Unreplayed, is_interrupt
 from ..models.plan import Stats
-from ..models.progress import FINISHING_PHASE
 from ..models.search_methods import LOCAL_SEARCH
-from .backends.interrupts import run_to_the_end
-from .deadline import NEVER, Deadline
+from ..outcomes.default_limits import exceeded_default_limit, limits_of
+from ..outcomes.objective import evaluate_outcome
+from ..outcomes.outcome import Outcome
+from ..outcomes.rights.obstacles import may_preempt_under_rights
+from ..outcomes.roles import with_roles
+from ..runtime.deadline import NEVER, Deadline
+from ..runtime.interrupts import run_to_the_end
+from ..runtime.progress import FINISHING_PHASE
+from ..runtime.timetable import SEARCH_STAGE, is_quick
+from .decoder.pdb_order import compliant_victims_first
 from .engines.engine import require_engine
 from .extension_classes import read_tier_costs
 from .failures import containing_errors
-from .ordering.pdb_order import compliant_victims_first
-from .plans.objective import evaluate_outcome
-from .plans.outcome import Outcome
-from .plans.roles import with_roles
 from .replayed_plan import replayed_plan
-from .timetable import SEARCH_STAGE, is_quick
 from .warm import start_from
 
 if TYPE_CHECKING:
     from ..encoders.problem import Problem
     from ..framework.index.cluster import Cluster
-    from ..models.progress import ProgressListener
+    from ..outcomes.objective import ObjectiveVector
+    from ..outcomes.outcome import SolvedRound
+    from ..runtime.progress import ProgressListener
     from .greedy_run import Baseline
     from .options import Progress, ProgressCallback, SolveOptions
-    from .plans.objective import ObjectiveVector
-    from .plans.outcome import SolvedRound
     from .round_bounds import RoundBounds
     from .round_clock import RoundClock
     from .search.result import RoundResult

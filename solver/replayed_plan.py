@@ -6,19 +6,19 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from ..models.errors import InternalError, Unreplayed
 from ..models.extensions import blamed
-from .deadline import Deadline, monotonic
-from .plans.document import build_plan
-from .plans.outcome import SolvedRound
-from .plans.replay import ReplayFailure, replay
+from ..outcomes.document import build_plan
+from ..outcomes.outcome import SolvedRound
+from ..outcomes.replay import ReplayFailure, replay
+from ..runtime.deadline import Deadline, monotonic
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ..framework.index.cluster import Cluster
     from ..models.plan import Stats
-    from ..models.progress import ProgressListener
-    from .plans.objective import ObjectiveVector
-    from .plans.outcome import Outcome
+    from ..outcomes.objective import ObjectiveVector
+    from ..outcomes.outcome import Outcome
+    from ..runtime.progress import ProgressListener
     from .round_clock import RoundClock
 
 #: The phase that builds the plan document, before the replay.

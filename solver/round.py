@@ -14,30 +14,30 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from ..framework.build import build_cluster
-from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
 from ..framework.rules.supported import require_supported
-from ..models.held_interrupts import allowing_interrupts, holding_interrupts
-from ..models.progress import ignore_progress
-from .deadline import NEVER, Deadline
+from ..outcomes.document import bound_fields
+from ..outcomes.measures.soft_constraints import unmet_soft_constraints
+from ..runtime.deadline import NEVER, Deadline
+from ..runtime.held_interrupts import allowing_interrupts, holding_interrupts
+from ..runtime.progress import ignore_progress
+from ..runtime.timetable import at_least_quick, is_quick
 from .extension_classes import class_notes
 from .failures import collecting_errors
 from .greedy_run import Baseline
 from .plan_search import plan_search
-from .plans.document import bound_fields
 from .record import progress_of
 from .round_bounds import RoundBounds
 from .round_clock import RoundClock
-from .timetable import at_least_quick, is_quick
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ..framework.index.cluster import Cluster
-    from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
+    from ..outcomes.outcome import Outcome, SolvedRound
+    from ..runtime.progress import ProgressListener
+    from .baseline import GreedyResult
     from .options import ProgressCallback, SolveOptions
-    from .plans.greedy_baseline import GreedyResult
-    from .plans.outcome import Outcome, SolvedRound
     from .search.result import RoundResult
 
 # Up to this many pending pods, building and replaying a plan takes a few tenths of a second.

@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from ..models.held_interrupts import allowing_interrupts
+from ..runtime.held_interrupts import allowing_interrupts
 from .engines.engine import BackgroundTask
 from .failures import report
 

@@ -15,12 +15,12 @@ from itertools import accumulate
 from math import inf
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ..models.memory import collection_paused
-from .backends.interrupts import run_to_the_end
-from .deadline import NEVER, Deadline, monotonic
+from ..runtime.deadline import NEVER, Deadline, monotonic
+from ..runtime.interrupts import run_to_the_end
+from ..runtime.memory import collection_paused
+from ..runtime.timetable import Timetable, at_least_quick, pass_seconds, preference_seconds
+from ..runtime.work import is_metering, metering
 from .engines.engine import has_spare_core
-from .timetable import Timetable, at_least_quick, pass_seconds, preference_seconds
-from .work import is_metering, metering
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

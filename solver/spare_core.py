@@ -6,8 +6,8 @@ import sys
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Protocol, Self, TypeVar
 
-from ..models.memory import collection_paused
-from .deadline import Deadline, OutOfTime
+from ..runtime.deadline import Deadline, OutOfTime
+from ..runtime.memory import collection_paused
 from .engines.engine import BackgroundTask, has_spare_core
 
 if TYPE_CHECKING:

@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING
 
 from ..framework.dra.index import claim_keys
 from ..framework.state.moves import Bind, Deallocate, Leave, Mark
-from .plans.outcome import Outcome
+from ..outcomes.outcome import Outcome
 
 if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from ..framework.state.moves import Move
-    from .plans.outcome import SolvedRound
+    from ..outcomes.outcome import SolvedRound
 
 
 def start_from(before: SolvedRound, cluster: Cluster) -> Outcome | None:

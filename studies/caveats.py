@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final, get_args
 
 from ..models.results.study import SIMULATED, SKIPPED
 from ..models.results.study_report import Caveat, CaveatKind
-from ..planners.unchecked_proofs import UNCHECKED_ROUND
+from ..solver.unchecked_proofs import UNCHECKED_ROUND
 from .measures import KNOWS_RUN_TIMES, UNPROVEN_ROUNDS
 
 if TYPE_CHECKING:

@@ -18,8 +18,8 @@ from ..instances.inputs.placements import parse_placements, returned_placements
 from ..instances.writing import snapshot_json
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE
-from ..models.output_file import write_file
 from ..models.snapshot import Snapshot
+from ..runtime.output_file import write_file
 from ..solver.api import solve_greedy
 from ..solver.engines.shipping import pack, unpack
 from ..solver.engines.source_files import SOURCES, Sources, on_this_machine

@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 import orjson
 
 from ..models.errors import InputError, KubestowError
-from ..models.output_file import remove_drafts, write_file
 from ..models.results.study import ERROR
+from ..runtime.output_file import remove_drafts, write_file
 from .parts import Format, decode, encode, require
 
 if TYPE_CHECKING:

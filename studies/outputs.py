@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from pydantic import BaseModel, ValidationError
 
 from ..models.errors import InputError, KubestowError
-from ..models.output_file import write_file
+from ..runtime.output_file import write_file
 from ..solver.engines.source_files import differing
 from .code_files import data_paths
 

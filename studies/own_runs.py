@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ..comparison.given import score_given
 from ..models.plan import Plan
-from ..planners.comparison.given import score_given
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ..models.snapshot import Snapshot
+    from ..outcomes.outcome import SolvedRound
     from ..solver.options import SolveOptions
-    from ..solver.plans.outcome import SolvedRound
     from .external import ExternalScheduler
 
 

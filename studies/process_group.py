@@ -16,7 +16,7 @@ from typing import IO, TYPE_CHECKING, Any, Final, Protocol
 from uuid import uuid4
 
 from ..models.errors import KubestowError
-from ..solver.deadline import Deadline
+from ..runtime.deadline import Deadline
 from .crash_logs import MAX_QUOTED_CHARACTERS, Crash, crash_in
 
 if TYPE_CHECKING:

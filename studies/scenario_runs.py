@@ -18,7 +18,7 @@ from ..instances.scenarios.streams import repeats_a_trace, with_load, with_seed
 from ..instances.writing import snapshot_json
 from ..models.errors import KubestowError
 from ..models.kubernetes.features import FeatureGates
-from ..planners.over_time.scenarios import require_runnable, simulated_summary
+from ..planners.simulate.scenarios import require_runnable, simulated_summary
 from .axes import with_arguments
 from .caveats import SAME_JOBS
 from .measures import MEASURES_VERSION

@@ -11,22 +11,23 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from ..comparison.first_attempt import after_first_attempt
+from ..comparison.given import only_exceeds_default_limits
+from ..comparison.harm.extra_rights import with_extra_rights
 from ..instances.profiles import with_profiles
 from ..instances.what_if.apply import apply_changes
 from ..models.errors import KubestowError
 from ..models.kubernetes.features import FeatureGates
-from ..models.memory import collect_if_due
 from ..models.other_systems import baseline_notes
 from ..models.results.study import SIMULATED, SKIPPED
 from ..models.results.study_row import StudyRow
-from ..planners.comparison.given import only_exceeds_default_limits
-from ..planners.comparison.rollouts import with_rollouts
-from ..planners.comparison.what_if import with_daemons_and_budgets
-from ..planners.first_attempt import after_first_attempt
-from ..planners.harm.extra_rights import with_extra_rights
-from ..planners.over_time.scenarios import scenario_conditions
-from ..planners.unchecked_proofs import UNCHECKED_ROUND, has_unchecked_proof
-from ..solver.api import SolveOptions, load_solver, solve_both_rounds, solve_greedy_round, solve_round
+from ..planners.simulate.scenarios import scenario_conditions
+from ..planners.what_if.answer import with_daemons_and_budgets
+from ..planners.what_if.rollouts import with_rollouts
+from ..runtime.memory import collect_if_due
+from ..solver.api import load_solver, solve_both_rounds, solve_greedy_round, solve_round
+from ..solver.options import SolveOptions
+from ..solver.unchecked_proofs import UNCHECKED_ROUND, has_unchecked_proof
 from .caveats import EXCEEDS_LIMITS, EXTRA_RIGHTS, UNKNOWN_RIGHTS
 from .control_plane.manifests import skip_reason
 from .measures import numbered_measures, run_notes
@@ -42,7 +43,7 @@ if TYPE_CHECKING:
 
     from ..models.plan import Plan, Tier
     from ..models.snapshot import Snapshot
-    from ..solver.plans.outcome import SolvedRound
+    from ..outcomes.outcome import SolvedRound
     from .external import ExternalScheduler
     from .plan import Run
 

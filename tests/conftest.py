@@ -20,7 +20,7 @@ from support.quick_sample import (
 from support.sweeps import is_in_slice, parse_slice, sweep_all
 
 import kubestow
-from kubestow.models.memory import bulk_allocation
+from kubestow.runtime.memory import bulk_allocation
 
 # No deadlines, so that slow machines pass, and fixed seeds, so that failures reproduce everywhere.
 # To try other seeds: pytest --hypothesis-profile=explore.

@@ -21,20 +21,24 @@ from support.docs.import_graph import (
 
 pytestmark = pytest.mark.quick
 
+BASE = {"models", "runtime"}
+ROUND = {*BASE, "framework", "outcomes"}
 ALLOWED_IMPORTS = {
     "models": set(),
-    "instances": {"models"},
-    "framework": {"models"},
-    "encoders": {"models", "framework"},
-    "simulation": {"models", "framework"},
-    "solver": {"models", "framework", "encoders"},
-    "planners": {"models", "instances", "framework", "simulation", "encoders", "solver"},
-    "studies": {"models", "instances", "solver", "planners", "__init__"},
-    "reports": {"models", "framework", "simulation", "encoders", "solver", "planners", "studies"},
-    "api": {
-        *("models", "instances", "framework", "simulation", "encoders", "solver", "planners", "reports"),
-        "studies",
-    },
+    "runtime": {"models"},
+    "instances": BASE,
+    "framework": BASE,
+    "outcomes": ROUND,
+    "encoders": ROUND,
+    "certificates": {*ROUND, "instances"},
+    "simulation": {*ROUND, "instances"},
+    "solver": {*ROUND, "certificates", "encoders"},
+    "comparison": {*ROUND, "instances", "encoders", "solver"},
+    "diagnosis": {*ROUND, "instances", "solver", "comparison"},
+    "planners": {*PACKAGES} - {"commands", "api", "reports", "studies"},
+    "studies": {*BASE, "instances", "outcomes", "solver", "comparison", "planners", "__init__"},
+    "reports": {*ROUND, "solver", "diagnosis", "planners", "studies"},
+    "api": {*PACKAGES} - {"commands"},
     "commands": {*PACKAGES, "__init__"},
     "cli": {*PACKAGES, "__init__"},
     "entry": {"cli", "commands"},
@@ -104,7 +108,8 @@ def test_only_backends_and_independent_checker_run_solvers(pattern, owners):
 
 def test_searches_read_one_clock():
     readers = modules_matching(r"time(\.| import )(monotonic|perf_counter|time)\b")
-    assert [name for name in readers if name.startswith(("solver.", "planners."))] == ["solver.deadline"]
+    searching = ("solver.", "certificates.", "comparison.", "diagnosis.", "planners.")
+    assert [name for name in readers if name.startswith(searching)] == []
 
 
 DIRECT_WRITES = (
@@ -123,7 +128,7 @@ def test_files_are_written_through_atomic_helper():
     direct_write = "|".join(DIRECT_WRITES)
     assert modules_matching(direct_write) == [
         "commands.group",  # opens the null device
-        "models.output_file",  # the helper itself
+        "runtime.output_file",  # the helper itself
         "studies.folder",  # opens a lock file
         "studies.function_host",  # passes jobs through a private folder
         "studies.process_group",  # opens the standard streams of a child process
@@ -182,7 +187,7 @@ def test_package_imports_only_allowed_packages(package):
 
 def test_commands_run_operations_only_through_api():
     """From the packages that compute, commands take only the two types that they parse options into."""
-    computing = ("framework", "encoders", "solver", "simulation", "planners", "studies")
+    computing = tuple({*PACKAGES} - {"commands", "api", "reports", "instances", *BASE})
     names = {
         name.removeprefix("kubestow.")
         for module in IMPORT_GRAPH
@@ -206,9 +211,9 @@ def test_only_encoders_solver_and_planners_import_ortools(package):
 @pytest.mark.parametrize(
     "module",
     [
-        *sorted(m for m in IMPORT_GRAPH if m.startswith("solver.plans.")),
-        "planners.disruption.moves.replay",
-        "planners.disruption.moves.sequence",
+        *sorted(m for m in IMPORT_GRAPH if m.startswith("outcomes.")),
+        "planners.moves.replay",
+        "planners.moves.sequence",
     ],
 )
 def test_replay_imports_no_encoder_or_ortools(module):
@@ -240,14 +245,14 @@ def test_importing_checker_loads_no_solver():
 
 
 VERIFIERS = {
-    "Certificates of rounds": ("framework.certificates.verifier", "planners.certificates.verifier"),
-    "Certificates of planners": ("planners.certificates.node_choice.verifier",),
-    "The replays": ("solver.plans.replay", "planners.disruption.moves.replay"),
+    "Certificates of rounds": ("certificates.knapsacks.verifier", "certificates.pools.verifier"),
+    "Certificates of planners": ("certificates.node_choice.verifier",),
+    "The replays": ("outcomes.replay", "planners.moves.replay"),
     "`check`": ("planners.check.documents",),
 }
 VERIFYING_CODE = (
-    *("framework.certificates", "planners.certificates", "planners.check", "framework.dra.checker"),
-    *("solver.plans.replay", "solver.plans.role_errors", "planners.disruption.moves.replay"),
+    *("certificates", "planners.check", "framework.dra.checker"),
+    *("outcomes.replay", "outcomes.role_errors", "planners.moves.replay"),
 )
 
 

@@ -24,7 +24,7 @@ from kubestow.framework.rules.affinity import required_affinity, required_anti_a
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
 from kubestow.models import tiers
-from kubestow.solver.ordering.assignment import Assignment
+from kubestow.solver.decoder.assignment import Assignment
 
 from . import BaselineResult
 

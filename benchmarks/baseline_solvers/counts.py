@@ -5,9 +5,9 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from kubestow.solver.decoder.decoding import assign_pods
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.decoding import assign_pods
 
 from . import BaselineResult
 

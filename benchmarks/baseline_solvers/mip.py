@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
+from kubestow.solver.decoder.decoding import assign_pods
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.decoding import assign_pods
 
 from . import BaselineResult
 

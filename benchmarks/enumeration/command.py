@@ -12,10 +12,10 @@ from random import Random
 from time import monotonic, process_time
 from typing import TYPE_CHECKING, Final
 
-from kubestow.solver.deadline import NEVER
+from kubestow.runtime.deadline import NEVER
+from kubestow.runtime.work import metering
 from kubestow.solver.failures import STRICT_ENV_VAR
 from kubestow.solver.kernel import compiler, relaxation, search
-from kubestow.solver.work import metering
 
 from .copies import examine_fit
 from .invariants import examine_further_offer, examine_renaming

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.eviction_limits import EvictionLimits
-from kubestow.solver.api import SolveOptions, solve_round
+from kubestow.solver.api import solve_round
+from kubestow.solver.options import SolveOptions
 
 from .manifests import NAMESPACE, cluster_manifests, round_manifests
 

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
-from kubestow.models.output_file import write_file
+from kubestow.runtime.output_file import write_file
 
 from .comparison import TierResult, Tiers
 from .rounds import GateRound

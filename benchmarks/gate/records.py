@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from kubestow.models.output_file import write_file
+from kubestow.runtime.output_file import write_file
 
 from .comparison import (
     TierResult,

@@ -10,7 +10,7 @@ from typing import Any
 
 import kubestow as ks
 from kubestow.models.eviction_limits import EvictionLimits
-from kubestow.solver.work import metering
+from kubestow.runtime.work import metering
 
 
 def _nodes_of_apps(cluster: Any, placed: Mapping[int, int], _: object) -> int:

@@ -9,21 +9,22 @@ from kubestow.encoders.build import build_problem
 from kubestow.encoders.problem import Problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.certificates.certifier import certify
+from kubestow.outcomes.bound import Bound, Source, tiers_of
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
 from kubestow.planners.check.plans import check_plan
-from kubestow.solver.api import SolveOptions, solve_round
+from kubestow.runtime.deadline import NEVER, Deadline, OutOfTime
+from kubestow.runtime.work import metering
+from kubestow.solver.api import solve_round
 from kubestow.solver.arrays.decoding import assignment_of
-from kubestow.solver.deadline import NEVER, Deadline, OutOfTime
-from kubestow.solver.plans.bound import Bound, Source, tiers_of
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.options import SolveOptions
+from kubestow.solver.proofs.certifier import certify
 from kubestow.solver.proofs.prover import Prover
 from kubestow.solver.search.array_search import new_relaxation
 from kubestow.solver.search.exact import WholeModel
 from kubestow.solver.search.params import SearchParams
 from kubestow.solver.search.scheduler import Method
 from kubestow.solver.search.tier_search import RoundSearch
-from kubestow.solver.work import metering
 
 # The work units for bounding one tier of a known plan, by column generation and by branching.
 _TIER_WORK: Final = 0.1

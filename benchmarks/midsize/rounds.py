@@ -17,11 +17,11 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.snapshot import Snapshot
-from kubestow.solver.plans.apply import apply_moves, new_allocations
-from kubestow.solver.plans.nominations import derive_nominations
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.plans.replay import inadmissible
+from kubestow.outcomes.apply import apply_moves, new_allocations
+from kubestow.outcomes.nominations import derive_nominations
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
+from kubestow.outcomes.replay import inadmissible
 
 Manifest = dict[str, Any]
 

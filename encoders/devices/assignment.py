@@ -40,7 +40,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.claims import MAX_RESULTS
 from ...framework.dra.devices import elements
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..device_problem import may_merge
 from ..terms import Terms
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.index import device_index
 from ...framework.dra.pod_claims import UnusableClaimError
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..device_problem import DeviceProblem
 from .identity import identities_matter
 

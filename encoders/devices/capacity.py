@@ -32,7 +32,7 @@ from math import lcm
 from typing import TYPE_CHECKING
 
 from ...framework.dra.capacity import capacities
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..linear import add_at_most
 from ..terms import Terms
 

@@ -24,7 +24,7 @@ import numpy as np
 
 from ...framework.definitions import names
 from ...models import tiers
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..family import Family
 from ..terms import Terms
 from .assignment import assign_devices, forbid_admin_reuse

@@ -1,6 +1,6 @@
 """Encode `--prefer pack`: minimise the number of nodes that are not empty in the final state.
 
-`framework.planning.measures.preferences.nodes_in_use` measures the same for a finished plan.
+`outcomes.measures.preferences.nodes_in_use` measures the same for a finished plan.
 """
 
 from __future__ import annotations
@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.planning.measures.preferences import occupied_nodes, occupying_pods
-from ...models.checkpoints import with_checkpoints
+from ...outcomes.measures.preferences import occupied_nodes, occupying_pods
+from ...runtime.checkpoints import with_checkpoints
 from ..terms import Terms
 
 if TYPE_CHECKING:

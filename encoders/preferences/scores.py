@@ -10,7 +10,7 @@ With y[c,n] pods of class c placed on node n:
 Each weight includes that of the plugin in the pod's profile.
 
 A pod is not its own match, so a class that matches its own term needs two pods in the domain.
-`framework.planning.measures.preferences` defines the static points, and measures a finished plan.
+`outcomes.measures.preferences` defines the static points, and measures a finished plan.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.definitions import names
-from ...framework.planning.measures.preferences import (
+from ...framework.rules.affinity import incoming_term_matches, preferred_affinity, preferred_anti_affinity
+from ...outcomes.measures.preferences import (
     plugin_weight,
     preferred_terms,
     soft_spread_constraints,
     static_points,
 )
-from ...framework.rules.affinity import incoming_term_matches, preferred_affinity, preferred_anti_affinity
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..excess import excess
 from ..inter_pod_affinity import couplings_of as affinity_couplings
 from ..terms import Terms

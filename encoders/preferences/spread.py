@@ -2,7 +2,7 @@
 
 A square is a sum of the odd numbers 1, 3, 5, …, so each further pod on a node gets a Boolean that costs more
 than the one before, and the solver sets the cheapest first.
-`framework.planning.measures.preferences.squared_load` measures the same for a finished plan.
+`outcomes.measures.preferences.squared_load` measures the same for a finished plan.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..terms import Terms
 
 if TYPE_CHECKING:

@@ -14,10 +14,10 @@ from copy import copy
 from inspect import unwrap
 from typing import TYPE_CHECKING, Final
 
-from ...models.checkpoints import with_checkpoints
 from ...models.errors import ExtensionError
 from ...models.extensions import ACTIVE, Extension, attributed
 from ...models.kubernetes.pod import Pod
+from ...runtime.checkpoints import with_checkpoints
 from ..definitions.plugin_reads import unrestricted_plugins
 from ..definitions.status import Status
 from ..plugins import FACTORIES

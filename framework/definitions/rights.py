@@ -1,8 +1,8 @@
 """The preemptions that an admissible plan may make, but kube-scheduler never does.
 
 Each such *right* gives the optimum an advantage that no order of the queue would give kube-scheduler.
-`RIGHTS` lists them. Greedy reads the rows on pod groups, and `planners.harm.extra_rights` finds those that a
-plan uses. The *workload cycle* is the algorithm for pod groups, which a release or profile selects.
+`RIGHTS` lists them. Greedy reads the rows on pod groups, and `comparison.harm.extra_rights` finds those that
+a plan uses. The *workload cycle* is the algorithm for pod groups, which a release or profile selects.
 """
 
 from __future__ import annotations

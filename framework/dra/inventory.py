@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ...models.kubernetes import resource_api as api
-from ...models.memory import bulk_allocation
+from ...runtime.memory import bulk_allocation
 from ..definitions.arrays import Bools, Ints
 from ..index.node_selection import selector_mask
 from .counters import Counters, CounterScope

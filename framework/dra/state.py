@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.memory import bulk_allocation
+from ...runtime.memory import bulk_allocation
 from .allocation import Allocation, DeviceResult
 from .capacity import Amounts
 from .index import Consumer, DeviceIndex, device_index

@@ -18,10 +18,10 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.checkpoints import checkpoint
 from ...models.kubernetes.pod import Pod
-from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
+from ...runtime.checkpoints import checkpoint
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..definitions import names
 from ..definitions.arrays import ArrayPool, Bools, Ints
 from ..definitions.domains import Domains

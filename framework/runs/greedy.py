@@ -24,8 +24,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models.kubernetes.annotations import RETRIED
-from ...models.memory import bulk_allocation, collect_young
-from ...models.progress import ProgressListener, ignore_progress
+from ...runtime.memory import bulk_allocation, collect_young
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..cycle.cycle import Cycle, apply, schedule_one
 from ..cycle.equivalent_pods import equivalence_key
 from ..cycle.hopeless import is_hopeless

@@ -10,8 +10,8 @@ is the set of nodes in which its members were tried.
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..build import build_cluster
 from ..cycle.cycle import Cycle, apply, fill_in_details, schedule_one
 from ..cycle.pdb_tracker import PdbTracker

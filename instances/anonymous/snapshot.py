@@ -16,7 +16,7 @@ from ...models.kubernetes.kinds import model_of
 from ...models.kubernetes.kueue import GATES
 from ...models.kubernetes.volcano import DEFAULT_QUEUE, SCHEDULER
 from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS, UNKNOWN_KIND, KindTable, WorkloadKind
-from ...models.progress import ProgressListener, ignore_progress
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..parsing.recognition import is_stored
 from .pseudonyms import Pseudonyms, ordinal
 from .strings import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, StringRewriter

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from ...models.kubernetes import kueue, volcano
 from ...models.kubernetes.requests import pod_requests
 from ...models.lifecycle.owners import Owners, is_made_up, owner_key, workloads_in
-from ..gangs.kueue_flavors import HOSTNAME
+from ..other_schedulers.kueue_flavors import HOSTNAME
 from .later_owners import OwnedPods, match_owners, shape
 
 if TYPE_CHECKING:

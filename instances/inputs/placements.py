@@ -17,11 +17,11 @@ from ...models.lifecycle.owners import is_made_up, owner_key
 from ...models.plan import Plan
 from ...models.round_snapshot import RoundSnapshot
 from ...models.validation.reading import first_error
-from ..gangs.kueue_evictions import is_evicted, statuses
-from ..gangs.kueue_flavors import HOSTNAME
-from ..gangs.kueue_workloads import is_active
-from ..gangs.translation import group_pods_by
 from ..manifests import parse_snapshot
+from ..other_schedulers.kueue_evictions import is_evicted, statuses
+from ..other_schedulers.kueue_flavors import HOSTNAME
+from ..other_schedulers.kueue_workloads import is_active
+from ..other_schedulers.translation import group_pods_by
 from ..parsing.documents import as_utf8, read_documents
 from ..parsing.objects import unroll
 from ..parsing.rows import rows_of

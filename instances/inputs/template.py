@@ -24,7 +24,7 @@ from ...models.lifecycle.jobs import job_labels
 from ...models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, owner_key
 from ...models.lifecycle.pod_factory import PodFactory, from_template
 from ..expand import owners_among
-from ..gangs.template import as_new_job, template_of_existing_gang, template_of_new_gang
+from ..other_schedulers.template import as_new_job, template_of_existing_gang, template_of_new_gang
 from ..parsing.files import read_files
 from ..parsing.objects import Objects
 from ..what_if.references import find, has_kind_prefix

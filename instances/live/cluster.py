@@ -10,9 +10,9 @@ from urllib.parse import urlsplit
 from ...models.errors import InputError
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.workload_kinds import WorkloadKind
-from ...models.progress import ProgressListener, ignore_progress
 from ...models.protected_inputs import record_input
 from ...models.snapshot import Snapshot
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..manifests import snapshot_of
 from ..parsing.files import read_files
 from ..parsing.objects import Objects

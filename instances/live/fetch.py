@@ -12,7 +12,7 @@ from ...models.kubernetes.field_paths import PathError, value_at
 from ...models.kubernetes.pod_creators import PodCreator, reduced_pod_creator
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind
-from ...models.progress import ProgressListener, ignore_progress
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..dump import REQUESTED_KINDS, RequestedKind
 from ..parsing.field_pruning import pruned
 from ..parsing.unmodelled_names import (

@@ -12,7 +12,7 @@ from ...models.inputs.purchases import PRICE_SCALE, Catalogue, GroupLimits, Offe
 from ...models.kubernetes.node import ZONE, Node
 from ...models.lifecycle.node_states import node_roles
 from ...models.snapshot import Snapshot
-from ..gangs.gpu_cards import KAI, cards_of
+from ..other_schedulers.gpu_cards import KAI, cards_of
 from .shapes import copy_of, shapes_of
 
 _GIB: Final = 2**30

@@ -15,11 +15,12 @@ from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_million
 from ...models.kubernetes.field_paths import PathError, map_at
 from ...models.kubernetes.karpenter import EC2NodeClass, NodePool
 from ...models.kubernetes.node import ZONE
+from ...models.notes import first_few
 from ..manifests import snapshot_of
 from ..parsing.documents import read_documents, single_document
 from ..parsing.field_reader import Section, non_negative_integer
 from ..parsing.files import read_file
-from ..parsing.objects import Objects, first_few
+from ..parsing.objects import Objects
 from ..parsing.raw_objects import to_json_value
 from ..size_limits import MAX_NODES
 from .bundled import locate

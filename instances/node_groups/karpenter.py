@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.inputs.purchases import PRICE_SCALE, Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.quantity import format_quantity
+from ...models.notes import first_few
 from ...models.validation.reading import read
 from ..parsing.field_reader import Section, non_negative_integer
-from ..parsing.objects import first_few
 from .labels import INSTANCE_TYPE, node_name
 
 if TYPE_CHECKING:

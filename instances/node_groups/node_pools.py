@@ -20,10 +20,10 @@ from ...models.inputs.purchases import Catalogue, Offer, SharedLimit
 from ...models.kubernetes.karpenter import NODE_POOL, EC2NodeClass, NodePool, PoolRequirement, node_class_of
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.requests import amount
+from ...models.notes import first_few
 from ...models.snapshot import Snapshot
 from ...models.validation.reading import read
 from ..notes.unmodelled import pending_pods, with_pod_count
-from ..parsing.objects import first_few
 from .labels import (
     INSTANCE_TYPE,
     derived_labels,

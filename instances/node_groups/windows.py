@@ -14,8 +14,8 @@ from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
-from ..gangs.node_affinity import with_required_terms
 from ..notes.unmodelled import with_pod_count
+from ..other_schedulers.node_affinity import with_required_terms
 from .labels import INSTANCE_TYPE, node_requirements
 
 _OS: Final = "kubernetes.io/os"

@@ -15,9 +15,8 @@ from ...models.ecosystem.rules import UnmodelledRules, cause_of
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import UnmodelledKind
 from ...models.kubernetes.eviction_webhooks import ADMISSION_KINDS, EvictionWebhook
-from ...models.notes import Note
+from ...models.notes import Note, first_few
 from ...models.snapshot import Snapshot
-from ..parsing.objects import first_few
 
 # Unread kinds of the cluster autoscaler, and unread kinds of jobs.
 _POLICIES: Final = frozenset(("CapacityQuota", "ProvisioningRequest"))

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from ...models.errors import InputError
-from ...models.progress import ProgressListener, ignore_progress
+from ...runtime.progress import ProgressListener, ignore_progress
 from .compression import uncompressed_name
 from .files import read_file
 from .json_text import read_json_documents

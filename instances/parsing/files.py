@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import IO, Final, NoReturn
 
 from ...models.errors import InputError, KubestowError
-from ...models.progress import ProgressListener, ignore_progress
 from ...models.protected_inputs import record_input
+from ...runtime.progress import ProgressListener, ignore_progress
 from .archives import is_archive, is_manifest_name, read_archive
 from .compression import unpack
 

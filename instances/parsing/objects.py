@@ -29,10 +29,10 @@ from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind, WorkloadKindSpec
 from ...models.lifecycle.owners import OWNER_MODELS
 from ...models.name_patterns import NamePattern
-from ...models.notes import Note
-from ...models.progress import ProgressListener, ignore_progress
+from ...models.notes import Note, first_few
 from ...models.validation import ExceedsLimitError, check, check_new, title
 from ...models.validation.reading import read
+from ...runtime.progress import ProgressListener, ignore_progress
 from .device_objects import DeviceReader
 from .documents import read_documents
 from .evidence import Evidence
@@ -528,11 +528,6 @@ def _has_containers(value: Any, depth: int = 10) -> bool:
         return False
     children = value.values() if isinstance(value, dict) else value
     return depth > 0 and any(_has_containers(child, depth - 1) for child in children)
-
-
-def first_few(names: list[str], shown: int = 3) -> str:
-    """List the first names and count the rest."""
-    return ", ".join(names[:shown]) + (f" and {len(names) - shown} more" if len(names) > shown else "")
 
 
 def _looks_dumped(file: str, raw: dict[str, Any]) -> bool:

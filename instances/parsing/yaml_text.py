@@ -14,7 +14,7 @@ from typing import Any, Final
 import yaml
 
 from ...models.errors import InputError
-from ...models.progress import ProgressListener, ignore_progress
+from ...runtime.progress import ProgressListener, ignore_progress
 from .files import reading_phase
 from .scalars import key, plain, tagged
 

@@ -1,6 +1,6 @@
 """Prepare a scenario for the gangs of Kueue, Volcano, KAI, coscheduling and Jobs.
 
-Such gangs are translated into pod groups (`instances.gangs`), and again whenever objects arrive.
+Such gangs are translated into pod groups (`instances.other_schedulers`), and again whenever objects arrive.
 """
 
 from collections.abc import Collection, Iterator
@@ -16,9 +16,9 @@ from ...models.kubernetes.volcano import VolcanoJob
 from ...models.lifecycle.gang_marks import has_gang_marks, has_gpu_fraction, needs_cards
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
-from ..gangs.gpu_cards import KAI, device_class, driver_of
-from ..gangs.kueue_defaults import DefaultQueues
-from ..gangs.translate import retranslated
+from ..other_schedulers.gpu_cards import KAI, device_class, driver_of
+from ..other_schedulers.kueue_defaults import DefaultQueues
+from ..other_schedulers.translate import retranslated
 from ..profiles import with_default_profiles
 
 _WithPods = Pod | Job | Deployment | ReplicaSet | StatefulSet

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.errors import KubestowError
 from ...models.inputs.suite import InputParts, SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
-from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Documents
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..manifests import parse_snapshot
 from ..parsing.documents import read_documents
 from ..parsing.files import read_files

@@ -30,8 +30,8 @@ from ...models.kubernetes.gpu_sharing import COUNTED_CLAIM
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import pod_requests
 from ...models.kubernetes.resource_api import ResourceClaimTemplate
-from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..generators.objects import (
     device_claim,
     device_class,

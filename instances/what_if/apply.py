@@ -14,13 +14,13 @@ from ...models.kubernetes.kueue import ResourceFlavor
 from ...models.kubernetes.requests import pod_requests
 from ...models.validation import check
 from ...models.validation.reading import read
-from ..gangs.gpu_cards import card_sizes, with_cards
-from ..gangs.gpu_shares import with_shares_for_card_sizes
-from ..gangs.hypernodes import with_tier_labels
-from ..gangs.kueue_flavors import untolerated_taints
-from ..gangs.translate import retranslated
-from ..gangs.volcano import with_synced_groups
 from ..manifests import snapshot_of
+from ..other_schedulers.gpu_cards import card_sizes, with_cards
+from ..other_schedulers.gpu_shares import with_shares_for_card_sizes
+from ..other_schedulers.hypernodes import with_tier_labels
+from ..other_schedulers.kueue_flavors import untolerated_taints
+from ..other_schedulers.translate import retranslated
+from ..other_schedulers.volcano import with_synced_groups
 from ..size_limits import MAX_PODS
 from .fields import patch, set_field
 from .nodes import add, cordon, remove, zone_down

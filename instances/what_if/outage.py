@@ -16,7 +16,7 @@ from ...models.lifecycle.eviction import (
     with_reachability,
 )
 from ...models.lifecycle.owners import Owners, renamed_pod
-from ..parsing.objects import first_few
+from ...models.notes import first_few
 from .nodes import nodes_of_zone
 from .pods import delete_and_recreate_pods
 

@@ -16,7 +16,7 @@ from ...models.lifecycle.deletions import Deletions
 from ...models.lifecycle.operator_budgets import stops_with_node
 from ...models.lifecycle.owners import Owners, owner_key, with_status
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
-from ..parsing.objects import first_few
+from ...models.notes import first_few
 from .references import find
 from .workloads import with_missing_pods
 

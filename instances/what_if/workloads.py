@@ -31,7 +31,7 @@ from ...models.lifecycle.revisions import scaled_replica_sets
 from ...models.lifecycle.scaling import surplus_pods, surplus_units
 from ...models.validation import title
 from ..expand import Expander
-from ..gangs.translate import retranslated
+from ..other_schedulers.translate import retranslated
 from ..size_limits import MAX_PODS
 from .references import find, with_object
 

@@ -1,7 +1,7 @@
 """`Queueing`: the effect on one pod of a job queueing system, such as Kueue, Volcano or KAI.
 
-`instances.gangs` derives it from those systems' objects and stores it in the pod's `spec.queueing`, which is
-not an upstream field.
+`instances.other_schedulers` derives it from those systems' objects and stores it in the pod's
+`spec.queueing`, which is not an upstream field.
 """
 
 from functools import cached_property

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...diagnosis.why.reasons.base import listed
 from ...models.plan_model import VerdictCondition
-from ..diagnosis.why.reasons.base import listed
 
 if TYPE_CHECKING:
     from collections.abc import Collection

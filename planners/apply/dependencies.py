@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ...framework.index.affinity import AffinityTerm
     from ...framework.index.cluster import Cluster
-    from ...framework.planning.moves.moving import MoveCluster
+    from ...outcomes.moves.moving import MoveCluster
 
 _SHARED_MODES = frozenset(("ReadWriteMany", "ReadOnlyMany"))
 

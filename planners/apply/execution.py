@@ -16,24 +16,24 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.state.moves import Bind
-from ...models.checkpoints import with_checkpoints
 from ...models.errors import InputError
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.lifecycle.operator_budgets import budget_opening_controller
 from ...models.lifecycle.owners import Owners, workloads_in
-from ...models.memory import collection_paused
 from ...models.moves import conditions_to_accept
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
 from ...models.results.rebalance import Rebalance
+from ...outcomes.node_conditions import hazards_without_steering
+from ...runtime.checkpoints import with_checkpoints
+from ...runtime.deadline import NEVER, Deadline, OutOfTime
+from ...runtime.memory import collection_paused
+from ...runtime.timetable import at_least_quick, is_quick, pass_seconds
 from ...solver.cycle_loops import prepare_cycles
-from ...solver.deadline import NEVER, Deadline, OutOfTime
 from ...solver.spare_core import SpareCoreTask, is_worth_forking
-from ...solver.timetable import at_least_quick, is_quick, pass_seconds
-from ..check.move_answers import emptied_nodes, move_cluster_for_steps, with_later_uncordons, with_purchases
-from ..disruption.moves.replay import changes_of, replay_changes
-from ..node_conditions import hazards_without_steering
+from ..moves.move_answers import emptied_nodes, move_cluster_for_steps, with_later_uncordons, with_purchases
+from ..moves.replay import changes_of, replay_changes
 from .dependencies import blocked_bindings, related_workloads
 from .free_moves import tolerates_cordons, unsteered_workloads
 from .move_reading import moves_of
@@ -46,11 +46,11 @@ from .unsteered import describe_deviation
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from ...framework.planning.moves.moving import MoveCluster
     from ...models.moves import MoveStep
     from ...models.snapshot import Snapshot
+    from ...outcomes.moves.moving import MoveCluster
+    from ...runtime.timetable import Timetable
     from ...solver.options import SolveOptions
-    from ...solver.timetable import Timetable
 
 MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 

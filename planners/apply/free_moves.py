@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
-    from ...framework.planning.moves.moving import MoveCluster
+    from ...outcomes.moves.moving import MoveCluster
 
 
 def tolerates_cordons(cluster: Cluster, i: int) -> bool:

@@ -20,7 +20,7 @@ from ...models.errors import InputError
 from ...models.moves import NEW_PODS_RUN
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution
-from ..check.move_answers import emptied_nodes, move_answer
+from ..moves.move_answers import emptied_nodes, move_answer
 from .operations import Moves
 from .ordering import pods_by_step_name
 from .reading import require_safe_text, require_valid_name, require_valid_nodes

@@ -14,14 +14,14 @@ from ...framework.cycle.cycle import find_node
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from ...framework.state.state import State
-from ...models.checkpoints import checkpoint
 from ...models.lifecycle.owners import Owners
+from ...runtime.checkpoints import checkpoint
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-    from ...framework.planning.moves.moving import MoveCluster
     from ...framework.state.moves import Change, Deallocate
+    from ...outcomes.moves.moving import MoveCluster
 
 _CYCLE_WORK: Final = 16  # the units that one scheduling cycle reports to `checkpoint`
 

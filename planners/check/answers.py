@@ -22,19 +22,19 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...diagnosis.why.domains import counting_proof_of_group, counts_by_single_keys, domain_counts
+from ...diagnosis.why.reasons import lifted
+from ...diagnosis.why.spread_counts import spread_counts_field
+from ...diagnosis.why.subjects import find_subject
 from ...framework.build import build_cluster
-from ...framework.planning.default_limits import with_fixed_limits
 from ...framework.state.state import State
 from ...models.errors import KubestowError
 from ...models.plan import Plan, Stats, Step
-from ...solver.plans.device_allocations import allocation_documents, chosen_devices
-from ...solver.plans.nominations import derive_nominations
-from ...solver.plans.objective import evaluate_outcome
-from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay_moves
-from ..diagnosis.why.domains import counting_proof_of_group, counts_by_single_keys, domain_counts
-from ..diagnosis.why.reasons import lifted
-from ..diagnosis.why.spread_counts import spread_counts_field
-from ..diagnosis.why.subjects import find_subject
+from ...outcomes.default_limits import with_fixed_limits
+from ...outcomes.device_allocations import allocation_documents, chosen_devices
+from ...outcomes.nominations import derive_nominations
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay_moves
 from .exhaustive import MAX_NODES, places_any
 from .recount import counting_errors
 from .shapes import require_answer
@@ -43,10 +43,10 @@ from .stored_rules import StoredRules
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from ...diagnosis.why.reasons.base import Reason, Subject
     from ...framework.index.cluster import Cluster
     from ...models.snapshot import Snapshot
-    from ...solver.plans.outcome import Outcome
-    from ..diagnosis.why.reasons.base import Reason, Subject
+    from ...outcomes.outcome import Outcome
 
 
 # The fields of an answer, and of its `tier`, that come without evidence.

@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import ValidationError
 
+from ...certificates.node_choice.round import with_new_nodes
 from ...framework.build import build_cluster
-from ...framework.planning.measures.running_pods import running_pods
 from ...models.errors import KubestowError
 from ...models.eviction_limits import EvictionLimits
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.plan import Comparison, Limits, Plan
 from ...models.results.provision import Provision
-from ..certificates.node_choice.round import with_new_nodes
+from ...outcomes.measures.running_pods import running_pods
+from ..moves.move_answers import move_answer
 from .answers import Finding, check_answer
-from .move_answers import move_answer
 from .moves import check_moves
 from .planner_bounds import PlannerBounds
 from .plans import check_plan

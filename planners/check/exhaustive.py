@@ -1,6 +1,6 @@
 """Decide whether any admissible plan places a pod, by exhaustive search over sequences of steps.
 
-The search uses only the filters and the replay's rules (`solver.plans.replay`), and shares nothing with the
+The search uses only the filters and the replay's rules (`outcomes.replay`), and shares nothing with the
 solver's models. Pods of one class are interchangeable, so a state consists of the count of each class on each
 node, and the status of each evictable pod.
 """
@@ -16,9 +16,9 @@ from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.spread import hard_constraints
 from ...framework.state.moves import Bind, Leave, Mark, Move, bound_nodes, pods_leaving
 from ...framework.state.state import State
-from ...solver.plans.objective import evaluate_outcome
-from ...solver.plans.outcome import Outcome
-from ...solver.plans.replay import inadmissible
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.outcome import Outcome
+from ...outcomes.replay import inadmissible
 from .device_allocations import AllocationEnumerator, TooManyAllocations
 
 if TYPE_CHECKING:

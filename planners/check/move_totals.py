@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.planning.measures.preferences import PREFERENCE_VALUES, occupied_nodes, occupying_pods
-from ...framework.planning.measures.replicas import doubled_replicas
-from ...framework.planning.measures.skew import total_excess
-from ...framework.planning.measures.soft_tiers import SOFT_MEASURES, FinalState
-from ...framework.planning.moves.ready_replicas import ReadyReplicas
 from ...framework.state.state import State
 from ...models import tiers
-from ...solver.plans.apply import new_allocations
-from ..disruption.moves.replay import replay
+from ...outcomes.apply import new_allocations
+from ...outcomes.measures.preferences import PREFERENCE_VALUES, occupied_nodes, occupying_pods
+from ...outcomes.measures.replicas import doubled_replicas
+from ...outcomes.measures.skew import total_excess
+from ...outcomes.measures.soft_tiers import SOFT_MEASURES, FinalState
+from ...outcomes.moves.ready_replicas import ReadyReplicas
+from ..moves.move_answers import move_cluster_for_steps
+from ..moves.replay import replay
 from .answers import Finding
-from .move_answers import move_cluster_for_steps
 from .recounted import compared
 
 if TYPE_CHECKING:

@@ -12,15 +12,15 @@ from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.daemons import is_daemon, is_mirror
 from ...models.lifecycle.operator_budgets import stops_with_node
 from ...models.moves import MoveOptions
-from ...models.progress import ignore_progress
 from ...models.results.drain import Drain
 from ...models.results.rebalance import Rebalance
-from ...solver.plans.replay import ReplayFailure
-from ..disruption.moves.drain_steps import check_drained, stages_of
-from ..disruption.moves.replay import changes_of
-from ..disruption.moves.task import DrainOptions, task_of
+from ...outcomes.replay import ReplayFailure
+from ...runtime.progress import ignore_progress
+from ..drain.drain_steps import check_drained, stages_of
+from ..moves.move_answers import emptied_nodes, with_purchases
+from ..moves.replay import changes_of
+from ..moves.task import DrainOptions, task_of
 from .answers import Finding
-from .move_answers import emptied_nodes, with_purchases
 from .move_totals import ReplayedMoves, check_rebalance_totals, has_other_pods_or_nodes
 from .planner_bounds import PlannerBounds
 from .protection import broken_protections

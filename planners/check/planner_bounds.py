@@ -7,14 +7,14 @@ from contextlib import suppress
 from math import isfinite
 from typing import TYPE_CHECKING
 
-from ...framework.certificates.claims import InvalidCertificate
+from ...certificates.knapsacks.claims import InvalidCertificate
+from ...certificates.node_choice.verifier import ChoiceVerifier, cost_of
 from ...models.certificate import NODE_CHOICE
 from ...models.errors import KubestowError
 from ...models.inputs.purchases import PRICE_SCALE
 from ...models.results.provision import Provision
 from ...models.results.rebalance import Rebalance
 from ...models.tiers import FREE_NODES, SCORES, kind_of, scheduled
-from ..certificates.node_choice.verifier import ChoiceVerifier, cost_of
 from .answers import Finding
 
 if TYPE_CHECKING:

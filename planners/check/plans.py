@@ -11,32 +11,32 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ...certificates.knapsacks.claims import InvalidCertificate, certifiable, signed_cost
+from ...certificates.knapsacks.verifier import NodeVerifier
+from ...certificates.pools.verifier import Verifier
+from ...diagnosis.why.counting import core_by_counting
+from ...diagnosis.why.reasons import reasons_of
+from ...diagnosis.why.reasons.base import Subject
 from ...framework.build import build_cluster
-from ...framework.certificates.claims import InvalidCertificate, certifiable, signed_cost
-from ...framework.certificates.verifier import NodeVerifier
 from ...framework.cycle.cycle import schedule_one
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
-from ...framework.planning.default_limits import exceeded_default_limit, greedy_harm, may_do_harm
-from ...framework.planning.measures.preferences import nodes_in_use
-from ...framework.planning.measures.weights import placed_weight
 from ...framework.rules.rights import is_held
 from ...framework.state.moves import pods_leaving
 from ...framework.state.state import State
 from ...models import tiers
 from ...models.certificate import NODE_RELAXATIONS, VERIFIABLE_RELAXATIONS
 from ...models.other_systems import without_reservations
+from ...outcomes.default_limits import exceeded_default_limit, greedy_harm, may_do_harm
+from ...outcomes.device_allocations import chosen_devices
+from ...outcomes.measures.preferences import nodes_in_use
+from ...outcomes.measures.weights import placed_weight
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.replay import ReplayFailure, broken_rule_of, moves_of, outcome_of, replay, replay_moves
+from ...outcomes.role_errors import binding_errors
+from ...solver.baseline import greedy_outcome
 from ...solver.greedy_variants import varied
-from ...solver.plans.device_allocations import chosen_devices
-from ...solver.plans.greedy_baseline import greedy_outcome
-from ...solver.plans.objective import evaluate_outcome
-from ...solver.plans.replay import ReplayFailure, broken_rule_of, moves_of, outcome_of, replay, replay_moves
-from ...solver.plans.role_errors import binding_errors
 from ...solver.steering.run import is_steered_run
-from ..certificates.verifier import Verifier
-from ..diagnosis.why.counting import core_by_counting
-from ..diagnosis.why.reasons import reasons_of
-from ..diagnosis.why.reasons.base import Subject
 from .answers import Finding
 
 if TYPE_CHECKING:

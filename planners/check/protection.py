@@ -8,8 +8,8 @@ from ...framework.build import build_cluster
 from ...framework.rules.movable import DESCRIPTIONS, reasons_against
 from ...framework.rules.protection import protected_nodes
 from ...models.results.drain import Drain
-from ..disruption.moves.node_selection import is_cordoned
-from .move_answers import emptied_nodes
+from ..moves.move_answers import emptied_nodes
+from ..moves.node_selection import is_cordoned
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

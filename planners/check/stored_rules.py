@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from ..diagnosis.why.reasons import reasons_of
+from ...diagnosis.why.reasons import reasons_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..diagnosis.why.reasons.base import Reason, Subject
+    from ...diagnosis.why.reasons.base import Reason, Subject
 
 _REWORDED: Final = {
     "has devices that only some nodes reach": "is allocated devices on specific nodes",

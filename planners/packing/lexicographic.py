@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ...encoders.terms import Goal
-    from ...solver.deadline import Deadline
+    from ...runtime.deadline import Deadline
     from ...solver.options import SolveOptions
 
 # Share of the time for a first, single-worker run, whose result is reproducible.

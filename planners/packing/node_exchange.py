@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...models.kubernetes.node import ZONE
+from ...runtime.work import MOVE, charge
 from ...solver.arrays.counters import CLUSTER_KEY
-from ...solver.work import MOVE, charge
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
+    from ...runtime.deadline import Deadline
     from ...solver.arrays.model import ArrayModel
     from ...solver.bounds.safe_bounds import Floats
-    from ...solver.deadline import Deadline
 
 # Failures after which an exchange is no longer proposed.
 _MAX_FAILURES: Final = 8

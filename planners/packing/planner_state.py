@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
-from ...solver.plans.bound import Bound, Source
+from ...outcomes.bound import Bound, Source
 from ...solver.search.state import SearchState
 
 if TYPE_CHECKING:

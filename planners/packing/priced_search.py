@@ -20,7 +20,7 @@ from ...solver.search.relaxation_methods import ColumnGeneration, IntegerProgram
 from ...solver.search.relaxed_problem import RelaxedProblem
 
 if TYPE_CHECKING:
-    from ...solver.plans.bound import Source
+    from ...outcomes.bound import Source
     from ...solver.search.scheduler import Method
     from ...solver.search.state import SearchState
     from .priced_model import PricedModel

@@ -18,9 +18,9 @@ from .rules import RULES, SPECIAL_VALUES
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from ...diagnosis.causes.facts import RootCause
     from ...models.pending import Fact, Fix
     from ...models.results.suggest import Suggestion
-    from ...planners.causes.facts import RootCause
 
 T = TypeVar("T")
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 import orjson
 
 from ...models.errors import KubestowError
-from ...models.output_file import output_file
-from ...models.progress import ProgressListener, ignore_progress
+from ...runtime.output_file import output_file
+from ...runtime.progress import ProgressListener, ignore_progress
 from .snapshot_file import compressing_writer, snapshot_file
 from .yaml_text import yaml_text
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import orjson
 
-from ...models.output_file import STANDARD_OUTPUT, OutputFile, output_file
+from ...runtime.output_file import STANDARD_OUTPUT, OutputFile, output_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ...framework.index.cluster import Cluster
     from ...models.plan import Plan
-    from ...solver.plans.outcome import SolvedRound
+    from ...outcomes.outcome import SolvedRound
 
 BEFORE: Final = "before"
 """The name of the initial state; the others are named after their schedulers."""

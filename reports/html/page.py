@@ -54,7 +54,7 @@ if TYPE_CHECKING:
     from ...models.results.study import Study
     from ...models.results.study_report import StudyReport
     from ...models.snapshot import Snapshot
-    from ...solver.plans.outcome import SolvedRound
+    from ...outcomes.outcome import SolvedRound
     from .reading import ChangeAnswer, Rounds, Simulated
     from .timeline import Timeline
 

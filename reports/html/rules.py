@@ -10,9 +10,9 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any, Final
 
 from ...framework.index.shortfalls import selected_labels
-from ...framework.planning.measures.skew import domain_counts
 from ...framework.rules.budgets import budgets
 from ...framework.rules.spread import SpreadConstraint, constraints_of, group_key
+from ...outcomes.measures.skew import domain_counts
 from ..placement.domains import natural_sort_key, topology
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ...framework.state.state import State
     from ...models.plan import Plan
     from ...models.topology import Topology, TopologyDevice
-    from ...solver.plans.outcome import SolvedRound
+    from ...outcomes.outcome import SolvedRound
 
 _MAX_DOMAINS: Final = 12
 """The most domains listed individually; more are grouped by count."""

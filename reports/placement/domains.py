@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.state import State
     from ...models.plan import Plan
-    from ...solver.plans.outcome import SolvedRound
+    from ...outcomes.outcome import SolvedRound
 
 FALLBACK_KEYS: Final = (ZONE, "topology.kubernetes.io/region")
 STANDARD_RESOURCES: Final = frozenset({"cpu", "memory", "ephemeral-storage"})

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from ...models.results.rebalance import Rebalance
     from ...models.results.study import Study
-    from ...solver.plans.outcome import SolvedRound
+    from ...outcomes.outcome import SolvedRound
     from ..html.reading import Document
 
 UTILISATION: Final = "utilisation"

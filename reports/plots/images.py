@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ...models.errors import KubestowError
-from ...models.output_file import write_file
+from ...runtime.output_file import write_file
 from ..html.reading import INSTALL
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from typing import IO, Final, NamedTuple, Self
 
 from rich.text import Text
 
-from ...models.progress import BACKGROUND_WORK, URGENT_REMARK
+from ...runtime.progress import BACKGROUND_WORK, URGENT_REMARK
 from ...solver.options import Progress
 from .output import console
 
@@ -26,7 +26,7 @@ _MIB: Final = 1 << 20
 
 
 class Step(NamedTuple):
-    """The progress of a phase, as reported to a `models.progress.ProgressListener`.
+    """The progress of a phase, as reported to a `runtime.progress.ProgressListener`.
 
     A phase that counts something is named `activity: unit`, such as `writing: objects`. `total` is 0 if it is
     unknown.
@@ -55,7 +55,7 @@ class Listener:
         """Receive a tier's incumbent and bound."""
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
-        """Receive a phase's progress, as a `models.progress.ProgressListener`."""
+        """Receive a phase's progress, as a `runtime.progress.ProgressListener`."""
 
 
 class ProgressReport(Listener):

@@ -23,7 +23,7 @@ from ...framework.volumes.attachments import UNLIMITED, attachments_of
 from ...framework.volumes.pod_volumes import uses_of, with_volumes
 from ...framework.volumes.provisioning import provisioning_verdicts
 from ...framework.volumes.unbound_volumes import VolumeRequirements, unbound_volumes_of
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 
 if TYPE_CHECKING:
     from collections.abc import Container, Hashable, Iterator, Sequence

@@ -18,10 +18,10 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ...encoders.eviction import eviction_limits, violable_budgets
 from ...encoders.quota_rows import quota_rows
-from ...framework.planning.measures.weights import weights_of
 from ...models import tiers
-from ...models.checkpoints import with_checkpoints
-from ..plans.trivial_bounds import trivial_bound
+from ...outcomes.measures.weights import weights_of
+from ...outcomes.trivial_bounds import trivial_bound
+from ...runtime.checkpoints import with_checkpoints
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -30,7 +30,7 @@ from ...framework.rules.affinity import (
 )
 from ...framework.rules.spread import fallen_back_constraints, hard_constraints
 from ...framework.volumes.unbound_volumes import unbound_volumes_of
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from .capacities import classes_with_volumes
 
 if TYPE_CHECKING:

@@ -16,10 +16,10 @@ import numpy as np
 
 from ...framework.dra.index import claim_keys
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
+from ...outcomes.apply import unallocated_claims
+from ..decoder.deferring import apply_with_retries
 from ..device_model.choices import Choices
 from ..device_model.occupancy import outranked_idle_claims
-from ..ordering.deferring import apply_with_retries
-from ..plans.apply import unallocated_claims
 from .capacities import capacities_of
 from .counters import Rule
 from .model import OUT, Assignment
@@ -31,8 +31,8 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.dra.allocation import Allocation
     from ...framework.state.moves import Move
-    from ..ordering.deferring import Attempt
-    from ..plans.outcome import Outcome
+    from ...outcomes.outcome import Outcome
+    from ..decoder.deferring import Attempt
     from .model import ArrayModel
 
 

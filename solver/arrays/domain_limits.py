@@ -14,7 +14,7 @@ import numpy as np
 
 from ...encoders import volume_restrictions
 from ...encoders.linear_rules import custom_rows, plain_rows
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from .capacities import device_demands, releasing_victim
 from .counters import DomainCounter, Rule
 from .model import DomainLimit

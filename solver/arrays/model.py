@@ -18,7 +18,7 @@ from ...encoders.inter_pod_affinity import deadlocked_classes
 from ...framework.definitions import names
 from ...framework.rules.affinity import required_affinity
 from ...framework.rules.spread import hard_constraints
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..device_model.model import DeviceModel, build_device_model, no_devices
 from .capacities import capacities_of
 from .counters import DomainCounter, TopologyKeys, build_counters, follower_counters

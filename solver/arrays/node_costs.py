@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...encoders import ENCODERS, encode
-from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models.errors import ExtensionError
-from ..ordering.decoding import count_by_class
+from ...outcomes.measures.custom_tiers import custom_tiers
+from ..decoder.decoding import count_by_class
 from .costs import Allowance
 from .counters import CLUSTER_KEY, TopologyKeys
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Ints
-    from ..plans.outcome import Outcome
+    from ...outcomes.outcome import Outcome
     from .costs import Cost
     from .model import ArrayModel
 

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Final
 from ...framework.cycle.equivalent_pods import equivalence_key
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
-from ...framework.planning.measures.group_rules import broken_groups
-from ...framework.planning.packing import by_scores, choose_node
 from ...framework.state.moves import Bind, bound_nodes, pods_leaving
 from ...framework.state.state import NO_ALLOCATIONS
-from ..plans.apply import apply_move, apply_moves, fits, new_allocations
-from ..plans.outcome import Outcome
+from ...outcomes.apply import apply_move, apply_moves, fits, new_allocations
+from ...outcomes.measures.group_rules import broken_groups
+from ...outcomes.outcome import Outcome
+from ...outcomes.packing import by_scores, choose_node
 from .capacities import capacities_of
 
 if TYPE_CHECKING:
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import PodClass
     from ...framework.state.moves import Move
-    from ..deadline import Deadline
-    from ..ordering.deferring import Attempt
+    from ...runtime.deadline import Deadline
+    from ..decoder.deferring import Attempt
     from .model import ArrayModel
 
 # The model has the rules of these filters, so their rejections concern only the order of some pods.

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ...framework.planning.measures.custom_tiers import custom_tiers
-from ...models.memory import bulk_allocation
-from ..plans.objective import evaluate_outcome
-from ..plans.outcome import Outcome
+from ...outcomes.measures.custom_tiers import custom_tiers
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.outcome import Outcome
+from ...runtime.memory import bulk_allocation
 from .costs import build_costs
 from .counters import shared_volume_counters
 from .domain_limits import with_domain_limits

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Literal
 import numpy as np
 from ortools.sat.python import cp_model
 
-from .. import work
-from .interrupts import run_interruptibly
+from ...runtime import work
+from ...runtime.interrupts import run_interruptibly
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -144,7 +144,7 @@ def solve(
 def _limit_work_instead_of_time(solver: cp_model.CpSolver) -> None:
     """Make a run repeatable, with one worker and a limit on CP-SAT's deterministic time.
 
-    Under a work limit (`solver.work`), all "seconds" are work units, including the solver's time limit.
+    Under a work limit (`runtime.work`), all "seconds" are work units, including the solver's time limit.
     """
     parameters = solver.parameters
     work_units = parameters.max_time_in_seconds

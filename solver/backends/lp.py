@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
-from .. import work
+from ...runtime import work
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -86,7 +86,7 @@ def new_interrupter() -> SolveInterrupter:
 def _solve_limits(seconds: float, rows: int) -> mathopt.SolveParameters:
     """Return the limits of one solve.
 
-    Under a work limit (`solver.work`), `seconds` are work units, and are converted to an iteration limit.
+    Under a work limit (`runtime.work`), `seconds` are work units, and are converted to an iteration limit.
     """
     from ortools.math_opt.python import mathopt
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
-from ...models.progress import ProgressListener, ignore_progress
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..kernel.tables import concatenated_ranges
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ They are the connected components of these links:
 - a class and its feasible nodes (resources, ports, disks, limits, preemption);
 - coupling constraints (`Family.ties`): a constraint and the pods that it counts, group members, victims of a
   budget, users of a claim;
-- preferences (`Preference.ties`) and order dependencies (`solver.ordering.components`).
+- preferences (`Preference.ties`) and order dependencies (`solver.decoder.components`).
 
 Pods that no plan evicts and nodes that fit no pending pod are constants and link nothing. No filter sees a
 step of another part, so the round's admissible plans are exactly the interleavings of one per part.
@@ -21,8 +21,8 @@ import numpy as np
 from ...encoders import ENCODERS
 from ...encoders.family import Tie
 from ...encoders.preferences import PREFERENCES
-from ...models.checkpoints import with_checkpoints
-from ..ordering.components import relations_of
+from ...runtime.checkpoints import with_checkpoints
+from ..decoder.components import relations_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

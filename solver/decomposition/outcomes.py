@@ -10,7 +10,7 @@ from dataclasses import fields, replace
 from typing import TYPE_CHECKING, Any
 
 from ...framework.state.moves import Deallocate
-from ..plans.outcome import Outcome
+from ...outcomes.outcome import Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..deadline import Deadline, OutOfTime, monotonic
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.replay import inadmissible, replay_moves
+from ...runtime.deadline import Deadline, OutOfTime, monotonic
 from ..failures import collecting_errors
-from ..plans.objective import evaluate_outcome
-from ..plans.replay import inadmissible, replay_moves
 from ..search.audit import Audit
 from ..search.result import RoundResult, build_with_grace, result_without_search
 from ..search.tier_search import RoundSearch
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...framework.index.cluster import Cluster
+    from ...outcomes.outcome import Outcome
     from ..engines.shared_round import SharedRound
     from ..options import Progress
-    from ..plans.outcome import Outcome
 
 #: Seconds for a part whose turn comes when time is up.
 MIN_SECONDS: Final = 0.01

@@ -10,7 +10,7 @@ from ...models.search_point import SearchPoint
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from ..plans.objective import TierValue
+    from ...outcomes.objective import TierValue
 
 
 class PartTiers(NamedTuple):

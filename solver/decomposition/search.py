@@ -30,21 +30,21 @@ from functools import partial
 from math import sqrt
 from typing import TYPE_CHECKING, Any
 
-from ...framework.planning.default_limits import with_fixed_limits
 from ...models.errors import InternalError
-from ...models.progress import ProgressListener, ignore_progress
 from ...models.search_methods import NODE_RELAXATION
 from ...models.tiers import FALLBACK
+from ...outcomes.bound import Bound, Source
+from ...outcomes.default_limits import with_fixed_limits
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.outcome import Outcome
+from ...outcomes.trivial_bounds import trivial_bound
+from ...runtime.deadline import Deadline, OutOfTime, monotonic, peek_clock
+from ...runtime.progress import ProgressListener, ignore_progress
 from .. import failures
-from ..deadline import Deadline, OutOfTime, monotonic, peek_clock
 from ..engines.base import Lost
 from ..engines.engine import engine_for
 from ..engines.shared_round import SharedRound
 from ..kernel.compiler import prepare_search
-from ..plans.bound import Bound, Source
-from ..plans.objective import evaluate_outcome
-from ..plans.outcome import Outcome
-from ..plans.trivial_bounds import trivial_bound
 from ..search.array_search import bound_open_tiers, new_relaxation
 from ..search.audit import Audit
 from ..search.incumbent import Incumbent

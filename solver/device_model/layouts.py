@@ -20,7 +20,7 @@ from ...framework.dra.capacity import capacities
 from ...framework.dra.devices import elements
 from ...framework.dra.partial_allocation import ConstraintTracker
 from ...framework.dra.taints import tolerated
-from ...models.checkpoints import checkpoint, with_checkpoints
+from ...runtime.checkpoints import checkpoint, with_checkpoints
 from .parts import selector_key
 
 if TYPE_CHECKING:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.definitions import names
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from .cards import CardLayout, find_cards
 from .layouts import find_layouts
 from .occupancy import IDLE, UNUSED, Scales, read_occupancy

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.checkpoints import checkpoint
+from ...runtime.checkpoints import checkpoint
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints

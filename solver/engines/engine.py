@@ -16,7 +16,7 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InternalError, KubestowError, is_interrupt, is_out_of_memory
-from ...models.memory import freeze_heap
+from ...runtime.memory import freeze_heap
 from .base import Lost
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from multiprocessing.connection import Connection
     from types import FrameType
 
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from ..options import SolveOptions
     from .base import Engine, PartListener, Work
 

@@ -15,7 +15,7 @@ from threading import Lock
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from ...models.errors import KubestowError
-from ...models.output_file import write_file
+from ...runtime.output_file import write_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -22,9 +22,9 @@ import numpy as np
 
 from ...framework.loops import group_reprieve, node_ranks
 from ...framework.loops.active import INTERPRETED, Loops, install
-from ...models.progress import BACKGROUND_WORK
-from ..deadline import stopped_clock
-from ..work import is_metering
+from ...runtime.deadline import stopped_clock
+from ...runtime.progress import BACKGROUND_WORK
+from ...runtime.work import is_metering
 from . import (
     assignment,
     card_entries,
@@ -62,7 +62,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from types import ModuleType
 
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
 
 Kernel: TypeAlias = Callable[..., int]
 """The `run_task` of `search` or of `relaxation`."""

@@ -15,14 +15,14 @@ import numpy as np
 from ...encoders import ENCODERS
 from ...framework.rules.groups import groups
 from ...framework.state.nominations import pod_priorities
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from ...encoders.family import Tie
     from ...encoders.problem import PodClass, Problem
-    from ..plans.outcome import Outcome
+    from ...outcomes.outcome import Outcome
 
 # The scale of the noise on the share of a pod that fits a node.
 _NOISE: Final = 0.2

@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...runtime.work import thread_pool
 from ..backends import cpsat
 from ..backends.sparse_rows import Sparse
 from ..model.round_model import Completion
-from ..work import thread_pool
 from .neighbourhoods import Neighbourhoods
 
 if TYPE_CHECKING:
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
+    from ...runtime.deadline import Deadline
     from ..backends.sparse_rows import Ints, Rows
-    from ..deadline import Deadline
     from ..model.round_model import RoundModel
     from ..model.solution import Solution
     from ..model.submodel import Submodel

@@ -15,10 +15,10 @@ import numpy as np
 
 from ...framework.rules.groups import groups
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
-from ..ordering.decoding import assign_pods
-from ..ordering.deferring import apply_with_retries
-from ..plans.apply import apply_moves, unallocated_claims
-from ..plans.outcome import Outcome
+from ...outcomes.apply import apply_moves, unallocated_claims
+from ...outcomes.outcome import Outcome
+from ..decoder.decoding import assign_pods
+from ..decoder.deferring import apply_with_retries
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from ...encoders.problem import PodClass, Problem, VictimClass
     from ...framework.dra.allocation import Allocation
     from ...framework.state.moves import Move
+    from ..decoder.deferring import Attempt
     from ..model.solution import Solution
-    from ..ordering.deferring import Attempt
 
 
 @dataclass(frozen=True)

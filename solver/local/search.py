@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.memory import collection_paused
+from ...runtime.deadline import Deadline, expiring_when
+from ...runtime.memory import collection_paused
 from ..arrays.model import OUT, Assignment
-from ..deadline import Deadline, expiring_when
 from .state import Items, build_state, usable_nodes
 from .walk import Solution, TierItems, Walk
 

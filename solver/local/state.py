@@ -16,7 +16,7 @@ import numpy as np
 
 from ...encoders.reclaim_rows import binding_reclaim_limits
 from ...framework.rules.reclaiming import initial_usage
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..arrays.costs import FORBIDDEN_TIER, Allowance
 from ..arrays.model import OUT, MaskTable
 from ..kernel import search

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...runtime.work import STEP, charge
 from ..arrays.model import Assignment
 from ..kernel import search
 from ..kernel.search_state import (
@@ -35,15 +36,14 @@ from ..kernel.search_state import (
     TARGET_NODE,
     TOTAL_OVERLOAD,
 )
-from ..work import STEP, charge
 from .state import copy_state
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
+    from ...runtime.deadline import Deadline
     from ..arrays.model import ArrayModel
-    from ..deadline import Deadline
     from ..kernel.compiler import Kernel
     from ..kernel.search_state import SearchArrays
     from ..kernel.tables import FloatMatrix, FloatVector

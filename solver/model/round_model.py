@@ -21,10 +21,10 @@ from ...encoders.linear import HIGHEST, LOWEST, add_row
 from ...encoders.terms import Goal, Terms
 from ...models.errors import InternalError
 from ...models.extensions import blamed
-from ...models.progress import ProgressListener, ignore_progress
+from ...runtime.deadline import monotonic
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..backends import cpsat
 from ..backends.sparse_rows import Rows, rows_of
-from ..deadline import monotonic
 from .submodel import Submodel, Submodels
 from .variable_index import VariableIndex
 

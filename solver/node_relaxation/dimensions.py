@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints

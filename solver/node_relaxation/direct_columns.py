@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import concatenated_ranges, group_by
 from .columns import unit_columns

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
+    from ...runtime.deadline import Deadline
     from ..arrays.model import ArrayModel, Assignment
-    from ..deadline import Deadline
     from ..kernel.tables import FloatVector
     from .columns import Columns
     from .master import Cut

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...framework.definitions.arrays import Ints
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from ..kernel.tables import FloatMatrix
 
 # An iteration has a pass of sequential pricing for this many node types, up to a maximum.

@@ -20,10 +20,10 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 
-from ..deadline import NEVER, Deadline, peek_clock
+from ...runtime.deadline import NEVER, Deadline, peek_clock
+from ...runtime.work import OPERATION, ROUND, charge
 from ..kernel import relaxation as tasks
 from ..kernel.master_state import NEW_COLUMNS, PATTERN_VARIABLE, WORK
-from ..work import OPERATION, ROUND, charge
 from .columns import Columns
 from .master_arrays import allocate
 from .tier_program import TierProgram

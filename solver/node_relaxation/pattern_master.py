@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ...framework.definitions.arrays import Ints
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from ..kernel.tables import FloatVector, Lists
 
 # The solution has stalled if its priced excess changes by a factor in this range, and slack offsets little of

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from .pattern_master import PatternMaster
     from .slots import SlotSizes
     from .spread_minima import SpreadMinima

@@ -28,8 +28,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.rules.eviction_units import preemptor_nodes
-from ...models.checkpoints import with_checkpoints
-from ...models.memory import collection_paused
+from ...runtime.checkpoints import with_checkpoints
+from ...runtime.memory import collection_paused
 from ..arrays.counters import CLUSTER_KEY
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import Lists, group_by, lists_of

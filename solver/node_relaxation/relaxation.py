@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 import numpy as np
 
-from ..deadline import peek_clock
+from ...runtime.deadline import peek_clock
 from .integer_programs import IntegerPrograms
 from .linear_master import LinearMaster
 from .pattern_master import PatternMaster
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...framework.definitions.arrays import Ints
+    from ...runtime.deadline import Deadline
     from ..arrays.model import ArrayModel, Assignment
-    from ..deadline import Deadline
     from ..kernel.compiler import Kernel
     from ..kernel.tables import FloatMatrix
     from .master import DualBound, Master

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import OUT, Assignment
 from ..kernel.search_state import ANY_CARDS

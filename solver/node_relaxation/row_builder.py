@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..arrays.costs import FORBIDDEN_TIER
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import MaskTable

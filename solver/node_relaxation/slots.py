@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..device_model.parts import selector_key
 from ..kernel.search_state import NO_PRIORITY, NONE
 from .columns import Columns, distinct_pairs, unit_columns

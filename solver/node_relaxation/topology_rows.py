@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.checkpoints import with_checkpoints
+from ...runtime.checkpoints import with_checkpoints
 from ..arrays.counters import CLUSTER_KEY
 from .rules import affinities, count_pods, running_by_domain
 

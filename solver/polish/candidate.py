@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 
-from ...framework.planning.measures.running_gangs import broken_gangs
-from ..deadline import NEVER, Deadline
-from ..ordering.deferring import apply_with_retries
-from ..plans.objective import end_state, evaluate_outcome
+from ...outcomes.measures.running_gangs import broken_gangs
+from ...outcomes.objective import end_state, evaluate_outcome
+from ...runtime.deadline import NEVER, Deadline
+from ..decoder.deferring import apply_with_retries
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.moves import Move
     from ...framework.state.state import State
-    from ..plans.objective import ObjectiveVector
-    from ..plans.outcome import Outcome
+    from ...outcomes.objective import ObjectiveVector
+    from ...outcomes.outcome import Outcome
 
 T = TypeVar("T")
 

@@ -6,17 +6,17 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.planning.packing import by_scores
 from ...framework.state.free_capacity import POD_SLOTS, free_on
-from ..ordering.decoding import bind_fitting_pods
-from ..plans.apply import new_allocations
-from ..plans.outcome import Outcome
+from ...outcomes.apply import new_allocations
+from ...outcomes.outcome import Outcome
+from ...outcomes.packing import by_scores
+from ..decoder.decoding import bind_fitting_pods
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...encoders.problem import Problem
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from .candidate import EditablePlan
 
 

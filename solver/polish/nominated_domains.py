@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...encoders.terms import Goal, Terms
-from ...framework.planning.measures.group_preferences import domain_nodes
 from ...framework.rules.groups import groups
 from ...framework.state.moves import Bind
+from ...outcomes.measures.group_preferences import domain_nodes
 from ..lns.subround import Subround
 from .tie_break import MAX_VARIABLES, break_tie
 
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
-    from ..deadline import Deadline
+    from ...outcomes.outcome import Outcome
+    from ...runtime.deadline import Deadline
     from ..model.round_model import RoundModel
     from ..options import SolveOptions
-    from ..plans.outcome import Outcome
     from .candidate import EditablePlan
 
 _INSIDE: Final = "inNominatedDomain"

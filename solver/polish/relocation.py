@@ -12,19 +12,19 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...encoders.build import build_problem
-from ...framework.planning.measures.group_preferences import domain_nodes, gaining
-from ...framework.planning.measures.preferences import occupied_nodes
-from ...framework.planning.measures.replicas import has_visible_cost
 from ...framework.rules.composites import ancestors_of
 from ...framework.rules.queue_preemption import queue_class_of
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
 from ...models import tiers
+from ...outcomes.measures.group_preferences import domain_nodes, gaining
+from ...outcomes.measures.preferences import occupied_nodes
+from ...outcomes.measures.replicas import has_visible_cost
+from ...runtime.deadline import Deadline
 from ..arrays.capacities import capacities_of
 from ..arrays.decoding import assignment_of, has_alternatives, round_robin_ranks, with_chosen_devices
 from ..arrays.model import OUT
 from ..arrays.node_costs import known_node_costs, relative_costs
 from ..arrays.round_model import array_model
-from ..deadline import Deadline
 from ..kernel.search_state import LOST_POINTS
 from ..local.search import empty_state
 from ..preferences.costs import preference_terms

@@ -18,10 +18,10 @@ from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.rules.eviction_units import unit_group
 from ...framework.state.moves import Bind, Deallocate
 from ...framework.state.state import NO_ALLOCATIONS, State
-from ..deadline import NEVER
-from ..ordering.assignment import Assignment
-from ..ordering.sequencer import Sequencer
-from ..plans.apply import apply_move, apply_moves, device_rejection
+from ...outcomes.apply import apply_move, apply_moves, device_rejection
+from ...runtime.deadline import NEVER
+from ..decoder.assignment import Assignment
+from ..decoder.sequencer import Sequencer
 from .candidate import apply_by_bisection
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
-    from ..plans.outcome import Outcome
+    from ...outcomes.outcome import Outcome
     from .candidate import EditablePlan
 
 Unit = tuple[int, ...]

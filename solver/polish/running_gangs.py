@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...encoders.terms import Goal, Terms
-from ...framework.planning.measures.running_gangs import broken_gangs, running_gangs
+from ...outcomes.measures.running_gangs import broken_gangs, running_gangs
 from ..lns.subround import Subround
 from .tie_break import MAX_VARIABLES, break_tie
 
 if TYPE_CHECKING:
     from ...encoders.problem import Problem
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from ..model.round_model import RoundModel
     from ..options import SolveOptions
     from .candidate import EditablePlan

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ..decoder.decoding import count_by_class
 from ..model.round_model import Completion, RoundModel
-from ..ordering.decoding import count_by_class
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...encoders.terms import Goal
-    from ..deadline import Deadline
+    from ...outcomes.outcome import Outcome
+    from ...runtime.deadline import Deadline
     from ..lns.subround import Subround
     from ..options import SolveOptions
-    from ..plans.outcome import Outcome
     from .candidate import EditablePlan
 
 MAX_VARIABLES: Final = 3_000

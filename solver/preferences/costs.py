@@ -14,17 +14,17 @@ import numpy as np
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...framework.index.caches import Dependency, cached
-from ...framework.planning.measures.preferences import (
+from ...framework.rules.affinity_groups import matching_term_groups, term_groups, term_matcher
+from ...framework.rules.spread import constraints_of, count_matcher, eligible_nodes, group_key
+from ...models.kubernetes.node import ZONE
+from ...outcomes.measures.preferences import (
     plugin_weight,
     preferred_terms,
     soft_spread_constraints,
     static_points,
 )
-from ...framework.planning.measures.replicas import workloads
-from ...framework.planning.measures.skew import price_without_key
-from ...framework.rules.affinity_groups import matching_term_groups, term_groups, term_matcher
-from ...framework.rules.spread import constraints_of, count_matcher, eligible_nodes, group_key
-from ...models.kubernetes.node import ZONE
+from ...outcomes.measures.replicas import workloads
+from ...outcomes.measures.skew import price_without_key
 from ..arrays.counters import NODE_KEY, Rule
 from ..kernel.search_state import LOST_POINTS, PREFERENCES
 from ..kernel.tables import group_by

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.planning.measures.skew import running_constraints
 from ...framework.rules.spread import count_matcher, eligible_nodes
+from ...outcomes.measures.skew import running_constraints
 from ..arrays.counters import NODE_KEY, Rule
 from ..kernel.search_state import CHANGED_DOMAINS, MOVED_MEMORY, SQUARED_LOAD, TOTAL_SKEW
 from .costs import live_pods

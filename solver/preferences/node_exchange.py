@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...framework.definitions.arrays import Bools, Ints
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from .search import PreferenceSearch
 
 # The most exchanges that are tried, and the freed nodes that are tried for each node in use.

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
 
+from ...runtime.deadline import NEVER, Deadline
+from ...runtime.work import STEP, charge
 from ..arrays.model import OUT, Assignment
-from ..deadline import NEVER, Deadline
 from ..kernel import search
 from ..kernel import search_state as columns
 from ..kernel.compiler import load_kernel, load_kernel_for_tiny_task
 from ..kernel.tables import group_by, lists_of
 from ..local.state import copy_state, counter_tables, set_free_capacity
-from ..work import STEP, charge
 from .costs import NODE_PAIR, ONE_ZONE
 
 if TYPE_CHECKING:

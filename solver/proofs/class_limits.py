@@ -14,13 +14,13 @@ from ...encoders import ENCODERS
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Leave
 from ...models.extensions import ACTIVE
-from ..plans.apply import apply_move, apply_moves, fits
+from ...outcomes.apply import apply_move, apply_moves, fits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ...certificates.knapsacks.verifier import NodeVerifier
     from ...encoders.problem import PodClass, Problem
-    from ...framework.certificates.verifier import NodeVerifier
     from ...framework.definitions.arrays import Bools
     from ...framework.state.state import State
 

@@ -2,7 +2,7 @@
 
 A *row* is a linear inequality, and a certificate calls its price a *multiplier*. The solver numbers its rows.
 A certificate names them after pods, nodes and domains instead, so that the verifier can rebuild them. The
-modules `lagrangian` and `gangs` of `framework.certificates` have the formula of each row.
+modules `lagrangian` and `gangs` of `certificates.knapsacks` have the formula of each row.
 
 The solver describes its rows with `RowLabel`s. A label covers one row for each domain of a topology key
 (`label.key`), starting at row `label.first`. Its `kind` says what the rows express, and its `subject` what
@@ -20,17 +20,17 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...certificates.knapsacks.ceilings import constraint_name
+from ...certificates.knapsacks.quotas import quota_row_name
+from ...certificates.knapsacks.verifier import MAX_DECIMALS
 from ...encoders.eviction import violable_budgets
-from ...framework.certificates.ceilings import constraint_name
-from ...framework.certificates.quotas import quota_row_name
-from ...framework.certificates.verifier import MAX_DECIMALS
-from ...framework.planning.measures.weights import weights_of
 from ...models.certificate import NODE_RELAXATION, Case, Certificate
+from ...outcomes.measures.weights import weights_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ...framework.certificates.verifier import NodeVerifier
+    from ...certificates.knapsacks.verifier import NodeVerifier
     from ..arrays.model import ArrayModel
     from ..kernel.tables import FloatVector
     from ..node_relaxation.program import Program

@@ -10,16 +10,16 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...certificates.knapsacks.dimensions import Dimension
 from ...encoders.inter_pod_affinity import deadlocked_classes
-from ...framework.certificates.dimensions import Dimension
-from ..deadline import NEVER, Deadline
+from ...runtime.deadline import NEVER, Deadline
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..node_relaxation.tier_program import TierProgram
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...framework.certificates.verifier import NodeVerifier
+    from ...certificates.knapsacks.verifier import NodeVerifier
     from ..arrays.model import ArrayModel
     from ..node_relaxation.master import DualBound
     from ..node_relaxation.relaxation import NodeRelaxation

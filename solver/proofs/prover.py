@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...framework.certificates.claims import InsufficientMultipliers, InvalidCertificate
-from ...framework.certificates.verifier import NodeVerifier
-from ..deadline import OutOfTime
-from ..work import charge
+from ...certificates.knapsacks.claims import InsufficientMultipliers, InvalidCertificate
+from ...certificates.knapsacks.verifier import NodeVerifier
+from ...runtime.deadline import OutOfTime
+from ...runtime.work import charge
 from .class_limits import refuted_limit
 from .export import PriceTranslator, certificate_of
 from .known_rules import assuming_classes, uses_unknown_rule
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...models.certificate import Certificate
     from ...models.plan import Tier
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from ..node_relaxation.master import DualBound
     from ..node_relaxation.relaxation import NodeRelaxation
 

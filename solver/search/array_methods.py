@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.groups import groups
 from ...models.tiers import FALLBACK
+from ...runtime.deadline import Deadline
 from ..arrays.decoding import assignment_of
-from ..deadline import Deadline
 from .relaxation_methods import ColumnGeneration, IntegerProgram, Patterns, Rounding
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method, search_lock_released
@@ -20,10 +20,10 @@ from .scheduler import Method, search_lock_released
 if TYPE_CHECKING:
     from collections.abc import Hashable
 
+    from ...outcomes.bound import Source
     from ..arrays.model import Assignment
     from ..local.search import LocalSearch
     from ..node_relaxation.relaxation import NodeRelaxation
-    from ..plans.bound import Source
     from ..spare_core import Baseline
     from .array_search import ArraySearch
     from .state import SearchState

@@ -17,24 +17,24 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models import tiers
 from ...models.search_methods import LOCAL_SEARCH
+from ...outcomes.apply import new_allocations
+from ...outcomes.bound import Bound, Source
+from ...outcomes.measures.custom_tiers import custom_tiers
+from ...runtime.deadline import Deadline, monotonic, uninterrupted
+from ...runtime.work import is_metering
 from ..arrays.decoding import assignment_of, decode
 from ..arrays.model import OUT, ArrayModel
 from ..arrays.omitted_rules import place_first, pods_under_omitted_rules
 from ..arrays.restrictions import for_local_search
 from ..arrays.round_model import array_model
-from ..deadline import Deadline, monotonic, uninterrupted
+from ..decoder.decoding import apply_and_fill
 from ..kernel import relaxation as relaxation_kernel
 from ..kernel import search as search_kernel
 from ..kernel.compiler import Kernel, load_kernel, load_kernel_for_tiny_task
 from ..local.search import LocalSearch
 from ..node_relaxation.relaxation import NodeRelaxation
-from ..ordering.decoding import apply_and_fill
-from ..plans.apply import new_allocations
-from ..plans.bound import Bound, Source
-from ..work import is_metering
 from .scheduler import search_lock_released
 
 if TYPE_CHECKING:
@@ -43,10 +43,10 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import PodClass, Problem
     from ...framework.definitions.arrays import Bools
+    from ...outcomes.outcome import Outcome
+    from ..decoder.deferring import Attempt
     from ..local.walk import Solution
     from ..options import SolveOptions
-    from ..ordering.deferring import Attempt
-    from ..plans.outcome import Outcome
     from .incumbent import Incumbent
     from .state import SearchState
 

@@ -11,16 +11,16 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ...certificates.knapsacks.claims import certifiable
 from ...encoders.build import build_problem
-from ...framework.certificates.claims import certifiable
 from ...models.plan import Tier
 from ...models.tiers import CUSTOM_TIERS
+from ...outcomes.bound import Bound, Source
+from ...runtime.deadline import NEVER, Deadline, OutOfTime, monotonic
+from ...runtime.work import is_metering, refunded
 from ..arrays.decoding import assignment_of
-from ..deadline import NEVER, Deadline, OutOfTime, monotonic
 from ..failures import containing_errors
-from ..plans.bound import Bound, Source
 from ..proofs.prover import Prover, costs_in
-from ..work import is_metering, refunded
 from .array_search import new_relaxation
 from .scheduler import search_lock_released
 from .second_opinion import Opinion, challenge

@@ -11,20 +11,20 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...framework.planning.measures.custom_tiers import custom_tiers
-from ...framework.planning.packing import first_node
 from ...framework.rules.groups import group_of
-from ...models.checkpoints import with_checkpoints
 from ...models.tiers import FALLBACK, kind_of
+from ...outcomes.apply import new_allocations
+from ...outcomes.measures.custom_tiers import custom_tiers
+from ...outcomes.packing import first_node
+from ...runtime.checkpoints import with_checkpoints
 from ..arrays.decoding import assignment_of, decode
 from ..arrays.model import OUT, Assignment
 from ..arrays.node_costs import CostedModel, node_costs
 from ..arrays.round_model import array_model
+from ..decoder.decoding import apply_and_fill, salvage
 from ..kernel import relaxation as relaxation_kernel
 from ..kernel.compiler import load_kernel
 from ..node_relaxation.relaxation import NodeRelaxation
-from ..ordering.decoding import apply_and_fill, salvage
-from ..plans.apply import new_allocations
 from .relaxation_methods import ColumnGeneration, Patterns
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method
@@ -34,10 +34,10 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Ints
     from ...framework.state.state import State
+    from ...outcomes.bound import Source
+    from ...runtime.deadline import Deadline
     from ..arrays.model import ArrayModel
     from ..arrays.node_costs import NodeCosts
-    from ..deadline import Deadline
-    from ..plans.bound import Source
     from .state import SearchState
 
 # The most node labels by which pods are regrouped, the finest first.

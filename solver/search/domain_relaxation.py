@@ -20,16 +20,16 @@ from ...encoders import ENCODERS
 from ...encoders.domains.master import DomainMaster, domain_masters
 from ...encoders.pod_groups import classes_of
 from ...framework.definitions import names
-from ...framework.planning.measures.group_rules import broken_groups
 from ...framework.rules.groups import groups
 from ...models import tiers
+from ...outcomes.measures.group_rules import broken_groups
+from ...runtime.deadline import Deadline
 from ..backends import cpsat
 from ..backends.cpsat import cp_solver
-from ..deadline import Deadline
+from ..decoder.assignment import Assignment
+from ..decoder.components import relations_of
+from ..decoder.decoding import assign_pods
 from ..model.round_model import RoundModel
-from ..ordering.assignment import Assignment
-from ..ordering.components import relations_of
-from ..ordering.decoding import assign_pods
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

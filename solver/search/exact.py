@@ -16,17 +16,17 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
-from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models.errors import KubestowError
 from ...models.search_methods import LOCAL_SEARCH, option_name
-from ..backends.interrupts import run_interruptibly
+from ...outcomes.bound import Source
+from ...outcomes.measures.custom_tiers import custom_tiers
+from ...runtime.deadline import monotonic
+from ...runtime.interrupts import run_interruptibly
 from ..backends.lp import new_interrupter
 from ..bounds.lp_relaxation import lp_bound
-from ..deadline import monotonic
+from ..decoder.decoding import count_by_class
 from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, combinable_tiers
-from ..ordering.decoding import count_by_class
-from ..plans.bound import Source
 from ..turns import has_wide_gap
 from .params import default_params
 from .scheduler import Method, search_lock_released
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...framework.index.cluster import Cluster
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from ..options import SolveOptions
     from .state import SearchState
 

@@ -6,14 +6,14 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models.plan import MethodStats, Plan, Stats
 from ...models.search_methods import NODE_RELAXATION
-from ..deadline import Deadline, OutOfTime, monotonic
+from ...outcomes.bound import Bound, tiers_of
+from ...outcomes.document import build_plan
+from ...outcomes.measures.custom_tiers import custom_tiers
+from ...runtime.deadline import Deadline, OutOfTime, monotonic
+from ...runtime.work import is_metering
 from ..failures import collecting_errors, containing_errors
-from ..plans.bound import Bound, tiers_of
-from ..plans.document import build_plan
-from ..work import is_metering
 from .array_search import bound_open_tiers
 
 if TYPE_CHECKING:

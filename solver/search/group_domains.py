@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.groups import groups
 from ...models.tiers import kind_of
-from ..plans.bound import Source
+from ...outcomes.bound import Source
 from .domain_relaxation import DomainRelaxation
 from .scheduler import Method
 
 if TYPE_CHECKING:
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
     from .state import SearchState
 
 # The method's weight in the scheduler (`Method.time_weight`) if all pending pods are in groups and no pod can

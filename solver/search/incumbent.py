@@ -12,19 +12,19 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ...framework.planning.measures.custom_tiers import reported_bound
 from ...models.errors import BoundContradiction
 from ...models.extensions import blamed
+from ...outcomes.bound import Bound, Source
+from ...outcomes.measures.custom_tiers import reported_bound
+from ...outcomes.outcome import Outcome, dump
+from ...outcomes.trivial_bounds import counted_bounds
 from ..failures import is_strict, report
-from ..plans.bound import Bound, Source
-from ..plans.outcome import Outcome, dump
-from ..plans.trivial_bounds import counted_bounds
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ...framework.index.cluster import Cluster
-    from ..plans.objective import ObjectiveVector
+    from ...outcomes.objective import ObjectiveVector
     from ..record import Record
 
 

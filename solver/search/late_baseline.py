@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...encoders.build import build_problem
-from ..deadline import Deadline, OutOfTime
+from ...runtime.deadline import Deadline, OutOfTime
 from .params import default_params
 from .state import decisions
 
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
-    from ...models.progress import ProgressListener
-    from ..plans.greedy_baseline import GreedyResult
+    from ...runtime.progress import ProgressListener
+    from ..baseline import GreedyResult
     from ..spare_core import SpareCoreTask
 
 

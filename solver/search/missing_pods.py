@@ -15,15 +15,15 @@ import numpy as np
 
 from ...encoders import ENCODERS
 from ...encoders.terms import Goal, Terms
-from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models import tiers
-from ..deadline import Deadline
+from ...outcomes.bound import Source
+from ...outcomes.measures.custom_tiers import custom_tiers
+from ...outcomes.outcome import Outcome
+from ...runtime.deadline import Deadline
+from ..decoder.decoding import count_by_class
 from ..lns.missing_pods import PlanByClass
 from ..lns.subround import Subround
 from ..model.round_model import Completion, RoundModel, combinable_tiers
-from ..ordering.decoding import count_by_class
-from ..plans.bound import Source
-from ..plans.outcome import Outcome
 from .exact import SECONDS_PER_DECISION
 from .scheduler import Method, search_lock_released
 

@@ -15,8 +15,8 @@ import math
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final
 
-from ..deadline import Deadline
-from ..plans.bound import Source
+from ...outcomes.bound import Source
+from ...runtime.deadline import Deadline
 from .scheduler import Method, search_lock_released
 
 if TYPE_CHECKING:

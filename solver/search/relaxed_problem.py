@@ -10,10 +10,10 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from ...outcomes.bound import Source
+    from ...runtime.deadline import Deadline
     from ..arrays.model import Assignment
-    from ..deadline import Deadline
     from ..node_relaxation.relaxation import NodeRelaxation
-    from ..plans.bound import Source
     from .state import SearchState
 
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...framework.state.moves import Deallocate, bound_nodes, pods_leaving
-from ..ordering.decoding import apply_and_fill, salvage
-from ..plans.outcome import Outcome
-from ..plans.replay import inadmissible
+from ...outcomes.outcome import Outcome
+from ...outcomes.replay import inadmissible
+from ..decoder.decoding import apply_and_fill, salvage
 
 if TYPE_CHECKING:
     from ...encoders.problem import Problem
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
 
 
 def repair(problem: Problem, outcome: Outcome, deadline: Deadline | None = None) -> Outcome | None:

@@ -7,11 +7,11 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
-from ...models.progress import ignore_progress
-from ..deadline import Deadline, monotonic
-from ..plans.objective import evaluate_outcome
-from ..plans.outcome import Outcome
-from ..plans.trivial_bounds import counted_bounds
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.outcome import Outcome
+from ...outcomes.trivial_bounds import counted_bounds
+from ...runtime.deadline import Deadline, monotonic
+from ...runtime.progress import ignore_progress
 from .state import Tally, statistics_of
 
 if TYPE_CHECKING:
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
     from ...models.plan import MethodStats
-    from ...models.progress import ProgressListener
     from ...models.search_point import SearchPoint
-    from ..plans.bound import Bound
-    from ..plans.objective import ObjectiveVector
+    from ...outcomes.bound import Bound
+    from ...outcomes.objective import ObjectiveVector
+    from ...runtime.progress import ProgressListener
 
 # Time for building the classes after the deadline: a share of the time so far, and at least some seconds.
 _GRACE_SHARE: Final = 0.1

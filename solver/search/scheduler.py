@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from itertools import product
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
-from ..deadline import Deadline, OutOfTime, expiring_when, monotonic, uninterrupted
+from ...runtime.deadline import Deadline, OutOfTime, expiring_when, monotonic, uninterrupted
 from ..failures import containing_errors
 from ..turns import MIN_TURNS, Account, Focus, success_rate
 from .fair_lock import FairLock

@@ -11,7 +11,7 @@ from .custom_tiers import linear_costs
 from .scheduler import Method
 
 if TYPE_CHECKING:
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
 
 
 class PreferenceMoves(Method):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
-from ..deadline import Deadline, uninterrupted
+from ...runtime.deadline import Deadline, uninterrupted
 from .exact import SECONDS_PER_DECISION, WholeModel
 from .state import Decoded
 

@@ -19,25 +19,25 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 import numpy as np
 
-from ...framework.planning.measures.custom_tiers import custom_tiers, reported_bound
-from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
 from ...models.errors import ExtensionError, InternalError
 from ...models.extensions import blamed
 from ...models.plan import MethodStats
-from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import PREFERENCES
-from ..deadline import Deadline, monotonic, peek_clock
+from ...outcomes.apply import new_allocations
+from ...outcomes.bound import Bound, Source
+from ...outcomes.measures.custom_tiers import custom_tiers, reported_bound
+from ...outcomes.measures.weights import placed_weight
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.outcome import Outcome, dump
+from ...outcomes.replay import inadmissible, replay_moves
+from ...outcomes.trivial_bounds import trivial_bound
+from ...runtime.deadline import Deadline, monotonic, peek_clock
+from ...runtime.progress import ProgressListener, ignore_progress
+from ..decoder.decoding import apply_and_fill, assign_pods, salvage
+from ..decoder.sequencer import OrderResult, Sequencer
 from ..model.round_model import RoundModel
 from ..options import Progress
-from ..ordering.decoding import apply_and_fill, assign_pods, salvage
-from ..ordering.sequencer import OrderResult, Sequencer
-from ..plans.apply import new_allocations
-from ..plans.bound import Bound, Source
-from ..plans.objective import evaluate_outcome
-from ..plans.outcome import Outcome, dump
-from ..plans.replay import inadmissible, replay_moves
-from ..plans.trivial_bounds import trivial_bound
 from .incumbent import Incumbent
 
 if TYPE_CHECKING:
@@ -46,11 +46,11 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.state.moves import Move
     from ...framework.state.state import State
+    from ...outcomes.objective import ObjectiveVector
+    from ..decoder.assignment import Assignment
+    from ..decoder.deferring import Attempt
     from ..model.solution import Solution
     from ..options import ProgressCallback, SolveOptions
-    from ..ordering.assignment import Assignment
-    from ..ordering.deferring import Attempt
-    from ..plans.objective import ObjectiveVector
     from .params import SearchParams
 
 # The parts of `sweep_seconds`: a base, and more for each pod.

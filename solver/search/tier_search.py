@@ -10,15 +10,15 @@ from dataclasses import dataclass, field, replace
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ...framework.planning.default_limits import greedy_harm
-from ...framework.planning.measures.custom_tiers import custom_tiers, reported_bound
-from ...models.checkpoints import checking
-from ...models.progress import ProgressListener, ignore_progress
-from ..deadline import NEVER, Deadline, OutOfTime, monotonic, peek_clock, uninterrupted
+from ...outcomes.bound import Source
+from ...outcomes.default_limits import greedy_harm
+from ...outcomes.measures.custom_tiers import custom_tiers, reported_bound
+from ...outcomes.trivial_bounds import counted_bounds
+from ...runtime.checkpoints import checking
+from ...runtime.deadline import NEVER, Deadline, OutOfTime, monotonic, peek_clock, uninterrupted
+from ...runtime.progress import ProgressListener, ignore_progress
 from ..failures import containing_errors, report
 from ..kernel.compiler import NOT_COMPILABLE
-from ..plans.bound import Source
-from ..plans.trivial_bounds import counted_bounds
 from ..record import Record
 from .array_methods import LocalSearchMethod, RelaxedRound
 from .array_search import ArraySearch
@@ -38,10 +38,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ...encoders.problem import Problem
+    from ...outcomes.objective import ObjectiveVector
+    from ...outcomes.outcome import Outcome
+    from ..baseline import GreedyResult
     from ..options import ProgressCallback, SolveOptions
-    from ..plans.greedy_baseline import GreedyResult
-    from ..plans.objective import ObjectiveVector
-    from ..plans.outcome import Outcome
     from .late_baseline import LateBaseline
 
 # A method may turn its last solution into a plan for this long after the deadline: a share of the time

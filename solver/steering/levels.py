@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models import tiers
-from ..plans.objective import evaluate_outcome
+from ...outcomes.objective import evaluate_outcome
 from .run import Guide, SteeredRun, unit_key
 from .supporters import follow_with_supporters
 
@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     import numpy as np
 
     from ...framework.index.cluster import Cluster
-    from ..deadline import Deadline
-    from ..plans.objective import ObjectiveVector
+    from ...outcomes.objective import ObjectiveVector
+    from ...runtime.deadline import Deadline
 
 # A level's share of the remaining time.
 _LEVEL_SHARE: Final = 0.6

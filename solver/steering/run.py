@@ -18,9 +18,6 @@ from ...framework.cycle.equivalent_pods import equivalence_key
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.preemption import preempt
 from ...framework.cycle.runtime import framework_for
-from ...framework.planning.default_limits import default_limits
-from ...framework.planning.measures.group_rules import broken_groups
-from ...framework.planning.rights.obstacles import free_devices
 from ...framework.rules.composites import gang_of
 from ...framework.rules.eviction_units import eviction_units
 from ...framework.rules.groups import Group, group_of
@@ -29,12 +26,15 @@ from ...framework.state.moves import Bind, Deallocate, Leave, Mark, bound_nodes
 from ...framework.state.state import NO_ALLOCATIONS, State
 from ...framework.workload.cycle import schedule_group
 from ...framework.workload.units import group_in_cycle, scheduling_units
-from ...models.checkpoints import checkpoint
-from ..deadline import NEVER
-from ..plans.apply import apply_move, apply_moves, deallocate, device_rejection, fits, new_allocations
-from ..plans.objective import end_state
-from ..plans.outcome import Outcome
-from ..plans.preemptors import preemptor_by_victim
+from ...outcomes.apply import apply_move, apply_moves, deallocate, device_rejection, fits, new_allocations
+from ...outcomes.default_limits import default_limits
+from ...outcomes.measures.group_rules import broken_groups
+from ...outcomes.objective import end_state
+from ...outcomes.outcome import Outcome
+from ...outcomes.preemptors import preemptor_by_victim
+from ...outcomes.rights.obstacles import free_devices
+from ...runtime.checkpoints import checkpoint
+from ...runtime.deadline import NEVER
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.moves import Move
     from ...framework.workload.outcome import GroupCycle
-    from ..deadline import Deadline
+    from ...runtime.deadline import Deadline
 
 # How often the units that could not follow their guide are tried.
 _MAX_PASSES: Final = 6

@@ -15,13 +15,13 @@ import numpy as np
 
 from ...framework.build import build_cluster
 from ...framework.cycle.runtime import framework_for
-from ...framework.planning.rights.obstacles import needs_devices
 from ...framework.rules.rights import is_preemptor
-from ..deadline import NEVER, Deadline, OutOfTime, monotonic
+from ...outcomes.bound import Bound, Source
+from ...outcomes.objective import evaluate_outcome
+from ...outcomes.outcome import Outcome
+from ...outcomes.rights.obstacles import needs_devices
+from ...runtime.deadline import NEVER, Deadline, OutOfTime, monotonic
 from ..decomposition.search import search_round
-from ..plans.bound import Bound, Source
-from ..plans.objective import evaluate_outcome
-from ..plans.outcome import Outcome
 from ..search.incumbent import Incumbent
 from ..search.result import result_without_search
 from .levels import LevelSearch, schedule_level

@@ -13,7 +13,7 @@ import numpy as np
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.rules.affinity_groups import term_matcher
-from ..plans.apply import fits
+from ...outcomes.apply import fits
 from .run import unit_key, units_by_priority
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 import orjson
 
 from ...models.kubernetes.upstream_bugs import BugInput, bug_notes
-from ...models.output_file import write_file
+from ...runtime.output_file import write_file
 from ..process_group import ProgramFailure
 from . import stand_ins
 from .binary import LEASE_NAMESPACE, connected, environment_for, max_backoff_seconds, profile_names

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...instances.gangs.translate import without_translation
+from ...instances.other_schedulers.translate import without_translation
 from ...instances.written import identity_of, objects_of, written_documents
 from ...models.kubernetes import kueue
 from ...models.kubernetes.config import KubeSchedulerConfiguration

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, Self
 import orjson
 
 from ...models.errors import KubestowError
-from ...models.output_file import write_file
+from ...runtime.output_file import write_file
 from ..process_group import Child, ProcessGroup, ProgramFailure
 from .client import Client
 

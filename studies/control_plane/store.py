@@ -13,7 +13,7 @@ import orjson
 
 from ...instances.written import identity_of
 from ...models.kubernetes import kueue
-from ...models.output_file import write_file
+from ...runtime.output_file import write_file
 from .client import Refused
 from .manifests import Skipped, dropped_field
 from .servers import ControlPlane

@@ -8,12 +8,12 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ... import __version__
+from ...comparison.given import score_given
 from ...models.inputs.placements import Placements
 from ...models.inputs.suite import MAX_RUNS, KnownPlan, KnownTier
-from ...models.memory import collect_if_due
-from ...models.progress import ProgressListener, ignore_progress
-from ...planners.comparison.given import score_given
-from ...planners.over_time.scenarios import scenario_conditions
+from ...planners.simulate.scenarios import scenario_conditions
+from ...runtime.memory import collect_if_due
+from ...runtime.progress import ProgressListener, ignore_progress
 from ...solver.api import load_solver, solve_both_rounds, solve_greedy_round
 from ...solver.engines.base import Lost
 from ..control_plane.manifests import skip_reason

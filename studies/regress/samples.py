@@ -7,15 +7,15 @@ from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ... import __version__
+from ...comparison.unmet_counts import unmet_counts
 from ...models.inputs.suite import SUITE_TIERS, KnownTier
-from ...planners.comparison.unmet_counts import unmet_counts
 from .changed_pods import decisions_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...models.inputs.suite import KnownInstance, KnownPlan
-    from ...solver.plans.outcome import SolvedRound
+    from ...outcomes.outcome import SolvedRound
 
 
 class Sample(NamedTuple):

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...comparison.first_attempt import after_first_attempt
 from ...instances.profiles import with_profiles
 from ...models.errors import InputError, KubestowError, OptionError
 from ...models.inputs.suite import SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
-from ...planners.first_attempt import after_first_attempt
 from ..scenario_runs import ScenarioOrigin
 from ..served_names import missing_profiles
 from ..sources import expand_source, generated

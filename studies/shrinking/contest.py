@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.errors import KubestowError
 from ...models.inputs.suite import SUITE_TIERS
+from ...outcomes.replay import ReplayFailure
 from ...solver.api import solve_greedy_round, solve_round
-from ...solver.plans.replay import ReplayFailure
 from ..control_plane.manifests import Skipped
 from ..own_runs import scored_run
 from ..regress.chance import first_significant
@@ -25,7 +25,7 @@ from .cases import loaded, mirrored
 
 if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
-    from ...solver.deadline import Deadline
+    from ...runtime.deadline import Deadline
     from ...solver.options import SolveOptions
     from ..external import ExternalScheduler
     from .cases import Case

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.results.regress import ShrunkCase
-from ...solver.deadline import Deadline
+from ...runtime.deadline import Deadline
 from ..regress.changed_pods import changed_pods, family_of
 from .cases import case_of, keys_of, written_case_of
 from .contest import Contest, OutOfTime, is_random
@@ -16,8 +16,8 @@ from .reduction import Reduction
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
+    from ...runtime.progress import ProgressListener
     from ...solver.options import SolveOptions
     from ..external import ExternalScheduler
     from .cases import Case

@@ -10,7 +10,7 @@ from kubestow.encoders.family import Family
 from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.plugins.base import FilterPlugin, LocalFilter
-from kubestow.solver.ordering.components import relations_of
+from kubestow.solver.decoder.components import relations_of
 
 ZONE = "topology.kubernetes.io/zone"
 

@@ -11,7 +11,7 @@ from kubestow.encoders import tier_costs
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.plugins.base import Scope, ScorePlugin, StaticFilter
-from kubestow.solver.deadline import Deadline
+from kubestow.runtime.deadline import Deadline
 from kubestow.solver.extension_classes import class_notes, read_tier_costs
 
 CLUSTER = ks.cluster([ks.node(f"n{k}", cpu="2") for k in range(3)], ks.pod("task").req(cpu="1").times(6))

@@ -7,9 +7,9 @@ from support.control_plane.client import collection, poll_until
 from support.control_plane.objects import PVC_SPEC, USES_GPU, bare_pod, gpu, node, resource, workload
 
 from kubestow import load
+from kubestow.instances.node_pods import NewNodePodFactory
 from kubestow.models.kubernetes.requests import pod_requests
 from kubestow.models.lifecycle.pod_factory import PodFactory
-from kubestow.simulation.node_pods import NewNodePodFactory
 
 RUNTIME = {
     "handler": "sandbox",

@@ -22,7 +22,7 @@ from support.control_plane.objects import (
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.inputs.changes import ChangeSet, Patch
 from kubestow.models.inputs.step_costs import DEFAULT_COSTS
-from kubestow.planners.diagnosis.suggest.kubectl import kubectl_lines
+from kubestow.planners.suggest.kubectl import kubectl_lines
 
 KINDS = ("Pod", "Deployment", "StatefulSet", "Job", "DaemonSet")
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"

@@ -14,8 +14,8 @@ from kubestow.cli import main
 from kubestow.commands import inputs
 from kubestow.commands.live import wants_live
 from kubestow.commands.plugin import PLUGIN
-from kubestow.planners.disruption.moves.emptying import NodeEmptier
-from kubestow.planners.disruption.moves.in_name_order import InNameOrder
+from kubestow.planners.drain.emptying import NodeEmptier
+from kubestow.planners.drain.in_name_order import InNameOrder
 
 PAGE = (Path(kubestow.__path__[0]) / "docs" / "drain.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"```console\n\$ (kubestow .*?)\n(.*?)```", PAGE, re.DOTALL)

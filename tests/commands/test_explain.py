@@ -8,7 +8,7 @@ from click.testing import CliRunner
 from support.builders.core import cluster, manifest, node, pod
 
 from kubestow.cli import main
-from kubestow.planners.diagnosis.why import price
+from kubestow.diagnosis.why import price
 
 SNAPSHOT = cluster(
     node("n", cpu="2"),

@@ -19,11 +19,11 @@ from support.builders.core import cluster
 import kubestow
 from kubestow.cli import main
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.free_nodes import FreeNodes, free_nodes
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import KubestowError
-from kubestow.planners.comparison.round_measures import RoundMeasures, SchedulerMeasures
+from kubestow.outcomes.free_nodes import FreeNodes, free_nodes
+from kubestow.planners.round_measures import RoundMeasures, SchedulerMeasures
 from kubestow.reports.metrics import COUNTERS, GAUGES, Metrics
 
 DOCS = Path(kubestow.__path__[0]) / "docs"
@@ -151,7 +151,7 @@ def test_server_survives_error_and_serves_last_round(error, prefix, monkeypatch)
         if len(sleeps) == 2:
             raise StopLoop
 
-    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", solve)
+    monkeypatch.setattr("kubestow.planners.round_measures.measured", solve)
     monkeypatch.setattr("kubestow.commands.exporter.rest", sleep)
     result = run(INSTANCE, "--interval", "1h", "--listen", "127.0.0.1:0", "--time-limit", "7", "-q")
     assert result.exit_code == 70  # the test's own exception
@@ -194,7 +194,7 @@ def failed_round(signum):
     ],
 )
 def test_server_exit_code_depends_on_signal(signum, code, message, solve, sleep, monkeypatch):
-    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", lambda *_: solve(signum))
+    monkeypatch.setattr("kubestow.planners.round_measures.measured", lambda *_: solve(signum))
     monkeypatch.setattr("kubestow.commands.exporter.rest", lambda seconds: sleep(signum))
     result = run(INSTANCE, "--listen", "127.0.0.1:0", "-q")
     assert (result.exit_code, result.stderr.splitlines()[-1]) == (code, f"kubestow: {message}")
@@ -202,14 +202,14 @@ def test_server_exit_code_depends_on_signal(signum, code, message, solve, sleep,
 
 def test_once_exits_130_on_sigterm(monkeypatch):
     monkeypatch.setattr(
-        "kubestow.planners.comparison.round_measures.measured", lambda *_: interrupted_round(signal.SIGTERM)
+        "kubestow.planners.round_measures.measured", lambda *_: interrupted_round(signal.SIGTERM)
     )
     assert run(INSTANCE, "--once").exit_code == 130
 
 
 def test_interrupted_once_prints_metrics_of_best_plan(monkeypatch):
     measures = MEASURES._replace(interrupted=True)
-    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", lambda *_: measures)
+    monkeypatch.setattr("kubestow.planners.round_measures.measured", lambda *_: measures)
     result = run(INSTANCE, "--once")
     assert result.exit_code == 130
     assert samples(result.stdout)["kubestow_pods_placed", "optimal"] == 4

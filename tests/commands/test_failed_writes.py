@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 from kubestow.cli import main
 from kubestow.models.errors import KubestowError
-from kubestow.models.output_file import OutputFile, remove_drafts, write_file
+from kubestow.runtime.output_file import OutputFile, remove_drafts, write_file
 
 
 def fill_disk():

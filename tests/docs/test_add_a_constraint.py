@@ -18,6 +18,7 @@ from support.paths import DATA
 from support.runners.filters import PodProbe
 
 import kubestow as ks
+from kubestow.diagnosis.trace import explain
 from kubestow.encoders import ENCODERS, encode
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
@@ -27,12 +28,11 @@ from kubestow.framework.definitions.registry import PluginEntry, Reads, Registry
 from kubestow.framework.hints.registry import HINT_PLUGINS, check_hints
 from kubestow.framework.plugins import FACTORIES, check_factories
 from kubestow.framework.plugins.base import StaticFilter
-from kubestow.framework.runs.explain import explain
 from kubestow.models.kubernetes.pod import Container
 from kubestow.models.kubernetes.volumes import Volume
+from kubestow.solver.decoder.components import Relations
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.model.solution import Component
-from kubestow.solver.ordering.components import Relations
 
 NO_LEADER = "node(s) are out of sight of the pod's leader"
 A, B = node("a"), node("b")

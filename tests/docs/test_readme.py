@@ -34,7 +34,7 @@ def test_troubleshooting_quotes_messages_that_exist():
 
 
 def test_readme_is_short():
-    assert len(README.split()) <= 1000
+    assert sum(word != "|" for word in README.split()) <= 1000
 
 
 def test_links_to_files_exist():

@@ -12,12 +12,12 @@ from support.oracle.feasibility import admits
 from support.oracle.group_valuation import desired_shortfall, is_broken, preferred_excess
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.group_preferences import (
+from kubestow.framework.state.state import State
+from kubestow.models import tiers
+from kubestow.outcomes.measures.group_preferences import (
     desired_count_shortfall,
     preferred_topology_excess,
 )
-from kubestow.framework.state.state import State
-from kubestow.models import tiers
 
 RACKS = [
     node(n, cpu=cpu).label(rack=r) for n, cpu, r in (("a", "4", "r1"), ("b", "1", "r2"), ("c", "2", "r2"))

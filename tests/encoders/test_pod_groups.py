@@ -8,9 +8,9 @@ from support.builders.core import cluster, group, node, pod, workload
 from support.oracle.feasibility import admits
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.group_rules import group_violation_messages
 from kubestow.framework.rules.eviction_units import preemptor_nodes
 from kubestow.models.snapshot import Snapshot
+from kubestow.outcomes.measures.group_rules import group_violation_messages
 
 NODES = [node("a").label(rack="r1", row="w1"), node("b").label(rack="r2", row="w1"), node("x")]
 member = pod("m").priority(10).member("g")

@@ -48,13 +48,13 @@ SHARED_MODULES = {
 ALLOWED_IMPORTS = {
     ("solver.arrays.domain_limits", "encoders.volume_restrictions"): "reads its plain rows",
     ("encoders.build", "encoders.devices.build"): "classifies devices and claims before pod classes",
-    ("planners.disruption.rebalance.skew_repair", "encoders.moves"): "finds the pods that a class replaces",
-    ("planners.capacity.consolidate.state", "encoders.moves"): "tells pending pods from replacements",
+    ("planners.rebalance.skew_repair", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.consolidate.state", "encoders.moves"): "tells pending pods from replacements",
     ("planners.packing.priced_model", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.spread", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.spread", "encoders.topology_spread"): "bounds by spread domain",
-    ("planners.disruption.rebalance.spread_rows", "encoders.moves"): "finds the pods that a class replaces",
-    ("planners.disruption.rebalance.spread_rows", "encoders.topology_spread"): "bounds the final counts",
+    ("planners.rebalance.spread_rows", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.rebalance.spread_rows", "encoders.topology_spread"): "bounds the final counts",
     ("encoders.excess", "encoders.topology_spread"): "groups and counts of soft and fallen-back spread",
     ("encoders.fallback", "encoders.topology_spread"): "fallen-back and hard spread couple the same nodes",
     (
@@ -71,10 +71,10 @@ ALLOWED_IMPORTS = {
     ("encoders.domains.tree", "encoders.pod_groups"): "which classes belong to a group",
     ("encoders.composite_pod_groups", "encoders.pod_groups"): "literals of the groups in a tree",
     ("solver.search.domain_relaxation", "encoders.pod_groups"): "which classes belong to a group",
-    ("planners.disruption.rebalance.assignment", "encoders.moves"): "finds the pods that a class replaces",
-    ("planners.disruption.rebalance.decoding", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.rebalance.assignment", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.rebalance.decoding", "encoders.moves"): "finds the pods that a class replaces",
     (
-        "planners.disruption.rebalance.evenness",
+        "planners.rebalance.evenness",
         "encoders.moves",
     ): "sums the same moves over the nodes",
     ("planners.packing.aggregate.coverage", "encoders.moves"): "finds the pods that a class replaces",
@@ -89,11 +89,11 @@ ALLOWED_IMPORTS = {
     ("solver.proofs.export", "encoders.eviction"): "the budgets that can bind",
     ("solver.arrays.counters", "encoders.topology_spread"): "groups pods by spread constraint",
     (
-        "planners.capacity.provision.sample",
+        "planners.provision.sample",
         "encoders.topology_spread",
     ): "the domains that constraints spread over",
     (
-        "planners.capacity.provision.tally",
+        "planners.provision.tally",
         "encoders.topology_spread",
     ): "a constraint's count in each domain",
     ("solver.model.device_solution", "encoders.devices.assignment"): "devices of a solution are read back",
@@ -162,7 +162,7 @@ def test_only_registry_and_listed_modules_import_families():
     assert family_imports == ALLOWED_IMPORTS.keys()
 
 
-@pytest.mark.parametrize("module", ["solver.decomposition.components", "solver.ordering.components"])
+@pytest.mark.parametrize("module", ["solver.decomposition.components", "solver.decoder.components"])
 def test_decomposition_and_ordering_use_only_the_registry(module):
     assert {name for name in graph()[module] if name.startswith("framework")} == set()
     assert {name for name in graph()[module] if name.startswith("encoders")} <= {

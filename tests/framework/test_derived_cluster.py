@@ -10,12 +10,12 @@ from support.generators.devices import small_mixed
 from support.generators.why import round_with_queried_pod
 from support.runners.simulation import Run, bundled
 
+from kubestow.diagnosis.why.reasons import lifted, reasons_of
+from kubestow.diagnosis.why.subjects import find_subject
 from kubestow.framework.build import build_cluster
 from kubestow.framework.index.podinfo import PodInfo
-from kubestow.planners.diagnosis.why.reasons import lifted, reasons_of
-from kubestow.planners.diagnosis.why.subjects import find_subject
-from kubestow.planners.over_time import round_planner
-from kubestow.planners.over_time.simulate import OptimalScheduler
+from kubestow.planners.simulate import round_planner
+from kubestow.planners.simulate.simulate import OptimalScheduler
 from kubestow.solver.api import solve_round
 
 SEEDS = [0, 2, 3, 4, 6, 8, 9]

@@ -6,14 +6,14 @@ import pytest
 from support.builders.core import cluster, composite, group, node, pod, workload
 from support.builders.devices import claim, device_class
 
+from kubestow.diagnosis.trace import explain
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.group_victims import VictimUnit
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.planning.measures.preferences import soft_points
 from kubestow.framework.rules.groups import groups
-from kubestow.framework.runs.explain import explain
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.state.state import State
+from kubestow.outcomes.measures.preferences import soft_points
 
 
 def groups_with_workloads(size):

@@ -16,7 +16,7 @@ from support.builders.dumps import (
 
 import kubestow as ks
 from kubestow.api.saving import save_snapshot
-from kubestow.models.progress import ignore_progress
+from kubestow.runtime.progress import ignore_progress
 
 NODES = [node("n1"), node("n2")]
 DNS, WEB = pod("kube-system/dns", "n1", owner="dns"), pod("shop/web-a", "n2")

@@ -26,11 +26,11 @@ from support.builders.ecosystem import (
 )
 
 import kubestow
-from kubestow.framework.planning.queues.conditions import STARTS_IN_PART
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes import jobset, lws
 from kubestow.models.kubernetes.annotations import RUNS_FOR
+from kubestow.outcomes.queues.conditions import STARTS_IN_PART
 
 EXCLUSIVE_JOBS = {"annotations": {jobset.EXCLUSIVE: BLOCK}}
 EXCLUSIVE_GROUPS = {"annotations": {lws.EXCLUSIVE: BLOCK}}

@@ -19,7 +19,7 @@ from kubestow.instances.writing import snapshot_json
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.kubernetes.gpu_sharing import GPU, HAMI, VOLCANO
-from kubestow.planners.disruption.moves.task import DrainOptions
+from kubestow.planners.moves.task import DrainOptions
 from kubestow.solver.api import solve_round
 
 

@@ -8,7 +8,8 @@ import yaml
 from kubestow.instances.manifests import parse_snapshot
 from kubestow.models.errors import KubestowError
 from kubestow.models.kubernetes.kube_version import KubeVersion
-from kubestow.solver.api import SolveOptions, solve_both
+from kubestow.solver.api import solve_both
+from kubestow.solver.options import SolveOptions
 
 NODES = [
     {

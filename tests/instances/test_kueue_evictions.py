@@ -6,7 +6,7 @@ from support.generators.quotas import ANY_FLAVOR, cluster_queue, kueue_job, reso
 
 import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.solver.plans.replay import ReplayFailure
+from kubestow.outcomes.replay import ReplayFailure
 
 CLUSTER = [*nodes(a1x=4), ANY_FLAVOR, *cluster_queue("p", 1)]
 NEW = kueue_job("new", "p")

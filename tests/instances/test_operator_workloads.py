@@ -18,7 +18,7 @@ from kubestow.models.kubernetes.custom_workloads import to_custom_workload
 from kubestow.models.kubernetes.requests import pod_requests
 from kubestow.models.kubernetes.workload_kinds import KindTable
 from kubestow.models.kubernetes.workload_units import workload_units
-from kubestow.models.progress import ignore_progress
+from kubestow.runtime.progress import ignore_progress
 
 
 def job_set(meta=None, annotations=None, **spec):

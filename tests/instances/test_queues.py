@@ -24,6 +24,7 @@ from support.releases import each_release  # noqa: F401
 
 import kubestow
 from kubestow.api.notes import conditions_on
+from kubestow.diagnosis.why.question import why
 from kubestow.instances.anonymous.secrets import without_secrets
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.manifests import parse_snapshot, snapshot_of
@@ -31,7 +32,6 @@ from kubestow.instances.writing import snapshot_json
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.template import Template
 from kubestow.models.quota_tree import QuotaUsage
-from kubestow.planners.diagnosis.why.question import why
 
 LARGE_CLUSTER = [*nodes(a1x=20, a1y=20), ANY_FLAVOR]
 MILLICORES = 1000

@@ -10,7 +10,7 @@ from kubestow.instances.live.client import Response
 from kubestow.instances.live.fetch import ClusterReader
 from kubestow.models.conditions import conditions_of, webhook_conditions
 from kubestow.models.inputs.scenario import SECOND, Drain, Scenario, TimedEvent
-from kubestow.planners.over_time.scenarios import scenario_conditions
+from kubestow.planners.simulate.scenarios import scenario_conditions
 
 NODES = [node("a"), node("b")]
 RULE = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods/eviction"]}

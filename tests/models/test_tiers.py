@@ -7,7 +7,6 @@ from support.generators.guards import tiny_guards
 from support.generators.rounds import tiny
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.preferences import PREFERENCE_VALUES
 from kubestow.models.tiers import (
     FREE_NODES,
     MOVED_MEMORY,
@@ -18,8 +17,9 @@ from kubestow.models.tiers import (
     scheduled,
     sense_of,
 )
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
+from kubestow.outcomes.measures.preferences import PREFERENCE_VALUES
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
 
 
 @pytest.mark.parametrize("make", [tiny, tiny_groups, tiny_guards, tiny_mixed])

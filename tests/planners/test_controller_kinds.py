@@ -11,7 +11,7 @@ from support.runners.simulation import scenario as read_scenario
 
 import kubestow as ks
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
-from kubestow.instances.gangs.kueue_flavors import untolerated_taints
+from kubestow.instances.other_schedulers.kueue_flavors import untolerated_taints
 from kubestow.instances.size_limits import MAX_PODS, check_pod_limit
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.errors import InputError, KubestowError

@@ -25,12 +25,12 @@ from support.builders.what_if import budget, node, pod, workload
 
 import kubestow
 from kubestow.encoders.build import build_problem
-from kubestow.framework.planning.packing import first_node
 from kubestow.framework.state.moves import Bind, Leave, Mark
-from kubestow.planners.disruption.rebalance.decoding import outcome_of, passes_replay
-from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
-from kubestow.planners.disruption.rebalance.search import MoveSearch
-from kubestow.planners.disruption.rebalance.starts import try_moving
+from kubestow.outcomes.packing import first_node
+from kubestow.planners.rebalance.decoding import outcome_of, passes_replay
+from kubestow.planners.rebalance.round import MoveRequest, move_round
+from kubestow.planners.rebalance.search import MoveSearch
+from kubestow.planners.rebalance.starts import try_moving
 from kubestow.solver.failures import STRICT_ENV_VAR, collecting_errors
 from kubestow.solver.options import SolveOptions
 

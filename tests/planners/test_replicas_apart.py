@@ -14,32 +14,32 @@ from support.sweeps import seeds
 
 import kubestow as ks
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.replicas import exposure_of
 from kubestow.framework.rules import spread
 from kubestow.framework.state.moves import Bind
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
-from kubestow.planners.capacity.consolidate import search as consolidation_search
-from kubestow.planners.capacity.consolidate.answer import consolidate
-from kubestow.planners.capacity.provision import search as provision_search
-from kubestow.planners.capacity.provision.answer import provision
+from kubestow.outcomes.measures.replicas import exposure_of
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
 from kubestow.planners.check.moves import check_moves
-from kubestow.planners.disruption.moves.task import DrainOptions
-from kubestow.planners.disruption.rebalance import api as rebalance_api
-from kubestow.planners.disruption.rebalance import final_passes, local_method
-from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.round import MoveRequest
+from kubestow.planners.consolidate import search as consolidation_search
+from kubestow.planners.consolidate.answer import consolidate
+from kubestow.planners.moves.task import DrainOptions
+from kubestow.planners.provision import search as provision_search
+from kubestow.planners.provision.answer import provision
+from kubestow.planners.rebalance import api as rebalance_api
+from kubestow.planners.rebalance import final_passes, local_method
+from kubestow.planners.rebalance.api import rebalance
+from kubestow.planners.rebalance.round import MoveRequest
 from kubestow.reports.changes.drain import drain_report
 from kubestow.reports.changes.provision import provision_report
 from kubestow.reports.changes.rebalance import rebalance_report
 from kubestow.reports.rounds.comparison import comparison_report
 from kubestow.reports.terminal.view import View
+from kubestow.runtime.deadline import Deadline
 from kubestow.solver.arrays.counters import Rule
-from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import search as search_kernel
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.polish.candidate import EditablePlan
 from kubestow.solver.polish.relocation import relocate
 from kubestow.solver.preferences.costs import preference_terms

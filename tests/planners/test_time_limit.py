@@ -19,32 +19,33 @@ import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
-from kubestow.models.checkpoints import checkpoint
 from kubestow.models.kubernetes.label_selectors import CompiledSelector
-from kubestow.models.progress import BACKGROUND_WORK, REPLACEMENTS_PHASE
+from kubestow.outcomes.replay import ReplayFailure
 from kubestow.planners.apply import execution
 from kubestow.planners.apply.execution import execution_in_time
-from kubestow.planners.capacity.consolidate import search as consolidation_search
-from kubestow.planners.capacity.consolidate.answer import consolidate
-from kubestow.planners.capacity.consolidate.round import PurchaseRound
-from kubestow.planners.capacity.provision import search as provision_search
-from kubestow.planners.capacity.provision.answer import provision
-from kubestow.planners.capacity.provision.estimate import Estimator
-from kubestow.planners.capacity.provision.order import PurchaseLimits
-from kubestow.planners.capacity.provision.sample import sample_offers
-from kubestow.planners.capacity.provision.tally import FirstFitPacker
-from kubestow.planners.capacity.provision.trial import ProvisioningProblem
-from kubestow.planners.disruption.moves import drain_search, emptying, replay
-from kubestow.planners.disruption.moves.steps import steps_of
-from kubestow.planners.disruption.moves.task import DrainOptions
-from kubestow.planners.disruption.rebalance import api, decoding, final_passes
-from kubestow.planners.disruption.rebalance.round import MoveRequest
+from kubestow.planners.consolidate import search as consolidation_search
+from kubestow.planners.consolidate.answer import consolidate
+from kubestow.planners.consolidate.round import PurchaseRound
+from kubestow.planners.drain import drain_search, emptying
+from kubestow.planners.moves import replay
+from kubestow.planners.moves.steps import steps_of
+from kubestow.planners.moves.task import DrainOptions
+from kubestow.planners.provision import search as provision_search
+from kubestow.planners.provision.answer import provision
+from kubestow.planners.provision.estimate import Estimator
+from kubestow.planners.provision.order import PurchaseLimits
+from kubestow.planners.provision.sample import sample_offers
+from kubestow.planners.provision.tally import FirstFitPacker
+from kubestow.planners.provision.trial import ProvisioningProblem
+from kubestow.planners.rebalance import api, decoding, final_passes
+from kubestow.planners.rebalance.round import MoveRequest
 from kubestow.reports.changes.consolidation import consolidation_report
 from kubestow.reports.changes.drain import drain_report
+from kubestow.runtime.checkpoints import checkpoint
+from kubestow.runtime.deadline import Deadline, OutOfTime, use_clock
+from kubestow.runtime.progress import BACKGROUND_WORK, REPLACEMENTS_PHASE
+from kubestow.runtime.timetable import SEARCH_STAGE, Timetable
 from kubestow.solver import greedy_run, spare_core
-from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
-from kubestow.solver.plans.replay import ReplayFailure
-from kubestow.solver.timetable import SEARCH_STAGE, Timetable
 
 FREE_NODES = MoveRequest(goal="free-nodes")
 ZONE = "topology.kubernetes.io/zone"
@@ -496,7 +497,7 @@ def test_large_first_plan_of_a_consolidation_separates_replicas_before_the_searc
     monkeypatch.setattr(consolidation_search, "methods", lambda *_: [])
     monkeypatch.setattr(consolidation_search, "baseline_deadline", lambda *_, forked: PAST)
     monkeypatch.setattr(final_passes, "_final_pass_seconds", lambda *_: 2)
-    monkeypatch.setattr("kubestow.planners.capacity.consolidate.answer.polished", lambda state, _: state.best)
+    monkeypatch.setattr("kubestow.planners.consolidate.answer.polished", lambda state, _: state.best)
     workloads = (pod(name).owned(f"ReplicaSet/{name}").req(cpu="1").times(2) for name in ("web", "api"))
     answer = consolidate(cluster(*workloads), one_group(), apply_changes, options=OPTIONS)
     assert (answer.optimal.price, answer.optimal.exposure.workloads) == (2, ())

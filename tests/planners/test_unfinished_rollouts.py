@@ -13,7 +13,7 @@ from kubestow.models.inputs.scenario import SECOND, Delete, Put, Scenario, Timed
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.lifecycle.daemons import target_node
 from kubestow.models.lifecycle.owners import workloads_in
-from kubestow.planners.comparison.rollouts import with_rollouts
+from kubestow.planners.what_if.rollouts import with_rollouts
 
 NODES = [node(name, name) for name in "abc"]
 SURGE = {"updateStrategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}

@@ -13,7 +13,7 @@ from support.sweeps import seeds
 import kubestow as ks
 from kubestow.framework.rules.movable import DESCRIPTIONS
 from kubestow.instances.manifests import snapshot_of
-from kubestow.planners.diagnosis.drain_fixes import search
+from kubestow.planners.drain.fixes import search
 
 pytestmark = pytest.mark.slow
 # The searches of these small clusters end by themselves; the time limit only guards against a hang.

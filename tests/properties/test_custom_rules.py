@@ -23,8 +23,8 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.plugins.base import LocalFilter, ScorePlugin, StaticFilter
 from kubestow.models.kubernetes.meta import OwnerReference
+from kubestow.outcomes.replay import ReplayFailure, replay
 from kubestow.solver.api import solve
-from kubestow.solver.plans.replay import ReplayFailure, replay
 
 EARLY, LATE = datetime(2026, 1, 1, tzinfo=UTC), datetime(2026, 1, 2, tzinfo=UTC)
 JOB = OwnerReference(api_version="batch/v1", kind="Job", name="nightly", controller=True)

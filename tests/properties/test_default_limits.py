@@ -29,10 +29,10 @@ from support.sweeps import cases, seeds
 import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits, GreedyHarm
+from kubestow.outcomes.replay import ReplayFailure, replay
 from kubestow.solver import greedy_run
 from kubestow.solver.api import solve
 from kubestow.solver.kernel import search
-from kubestow.solver.plans.replay import ReplayFailure, replay
 
 ANY = EvictionLimits(disruption="any")
 SMALL = (small, small_devices, small_mixed, small_volumes, small_groups, small_trees)

@@ -8,7 +8,7 @@ from support.oracle.drains import DrainOracle
 from support.runners.drains import drain
 from support.sweeps import few_or_all
 
-from kubestow.planners.disruption.moves.task import DrainOptions
+from kubestow.planners.moves.task import DrainOptions
 from kubestow.solver.options import SolveOptions
 
 

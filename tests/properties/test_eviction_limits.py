@@ -15,13 +15,13 @@ from support.generators.rounds import tiny
 from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solve_in_components
 from support.sweeps import few_or_all
 
+from kubestow.comparison.compare import compare
 from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 from kubestow.models.kubernetes.kube_version import KubeVersion
-from kubestow.planners.comparison.compare import compare
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.replay import ReplayFailure, moves_of, outcome_of, replay
 from kubestow.solver.api import solve
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.replay import ReplayFailure, moves_of, outcome_of, replay
 
 NO_EVICTIONS = EvictionLimits(evictions=0)
 

@@ -15,13 +15,13 @@ from support.generators.rounds import tiny
 from support.generators.variants import preempting
 from support.oracle.exhaustive import best_plan
 
+from kubestow.diagnosis.trace import explain
 from kubestow.framework.build import build_cluster
-from kubestow.framework.runs.explain import explain
 from kubestow.framework.runs.trace import trace
 from kubestow.models.snapshot import Snapshot
+from kubestow.outcomes.replay import inadmissible, moves_of
 from kubestow.solver.api import solve_greedy
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.replay import inadmissible, moves_of
+from kubestow.solver.baseline import greedy_outcome
 
 
 @dataclass(frozen=True)

@@ -18,11 +18,11 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
+from kubestow.runtime.deadline import Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.api import solve
-from kubestow.solver.deadline import Deadline
 from kubestow.solver.search.domain_relaxation import DomainRelaxation
 from kubestow.solver.search.exact import WholeModel
-from kubestow.solver.work import metering
 
 SEEDS = range(few_or_all(8, 200))
 

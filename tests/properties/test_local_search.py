@@ -17,9 +17,9 @@ from support.runners.search_params import set_search_parameters
 from support.sweeps import few_or_all
 
 from kubestow.framework.state.moves import Deallocate
+from kubestow.outcomes.replay import inadmissible, replay_moves
+from kubestow.runtime.deadline import use_clock
 from kubestow.solver.api import solve_round
-from kubestow.solver.deadline import use_clock
-from kubestow.solver.plans.replay import inadmissible, replay_moves
 from kubestow.solver.polish import reprieve
 
 

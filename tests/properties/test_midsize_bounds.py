@@ -10,7 +10,8 @@ from support.paths import ROOT
 import kubestow as ks
 from kubestow.encoders.build import build_problem
 from kubestow.instances.manifests import snapshot_of
-from kubestow.solver.api import SolveOptions, solve_round
+from kubestow.solver.api import solve_round
+from kubestow.solver.options import SolveOptions
 
 
 @pytest.fixture

@@ -12,8 +12,10 @@ from support.oracle import exhaustive
 from support.runners.kernels import ensure_compiled, model_of
 from support.sweeps import few_or_all
 
+from kubestow.outcomes.outcome import Outcome
+from kubestow.runtime.deadline import NEVER, Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.arrays.decoding import assignment_of
-from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.node_relaxation.integer_form import IntegerForm
 from kubestow.solver.node_relaxation.linear_master import LinearMaster
@@ -22,8 +24,6 @@ from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.node_relaxation.rounding import counts_of
 from kubestow.solver.node_relaxation.tier_program import TierProgram
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.work import metering
 
 PRICING_ITERATIONS = 12
 SEEDS = range(80002, 80002 + few_or_all(3, 300))

@@ -41,7 +41,7 @@ from support.generators.whole_groups import (
 from support.runners.search_params import cp_sat_not_first, set_search_parameters
 from support.sweeps import few_or_all, seeds
 
-from kubestow.solver.api import SolveOptions
+from kubestow.solver.options import SolveOptions
 
 
 @dataclass(frozen=True)

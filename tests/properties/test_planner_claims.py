@@ -8,7 +8,7 @@ import pytest
 from support.paths import ROOT
 from support.sweeps import seeds
 
-from kubestow.solver.work import metering
+from kubestow.runtime.work import metering
 
 SEEDS = {
     "drain": seeds(20, 600),

@@ -11,8 +11,8 @@ from support.generators.variants import without_default_limits
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Binding, Eviction, Fallback, Nomination, Step
+from kubestow.outcomes.replay import ReplayFailure, replay
 from kubestow.solver.api import solve, solve_greedy
-from kubestow.solver.plans.replay import ReplayFailure, replay
 
 # v runs on a and p preempts it; r fits on b; q fits nowhere; g is gated
 ROUND = cluster(

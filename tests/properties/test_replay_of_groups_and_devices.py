@@ -17,8 +17,8 @@ from support.builders.devices import (
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Binding, Placement, Step
+from kubestow.outcomes.replay import ReplayFailure, replay
 from kubestow.solver.api import solve
-from kubestow.solver.plans.replay import ReplayFailure, replay
 
 # Rack r1 has a (g0 free, g1 used by v) and b (g0 allocated to an unused claim). Rack r2 has c (g0 free).
 ROUND = cluster(

@@ -13,12 +13,12 @@ from support.runners.rendering import rendered
 
 import kubestow as ks
 from kubestow.cli import main
+from kubestow.comparison.harm.extra_rights import relying_pods
 from kubestow.framework.definitions import rights
 from kubestow.framework.definitions.releases import RELEASES
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.check.plans import check_plan
-from kubestow.planners.harm.extra_rights import relying_pods
 from kubestow.reports.rounds.comparison import comparison_report
 from kubestow.solver.api import solve, solve_round
 

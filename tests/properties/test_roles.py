@@ -15,20 +15,20 @@ from support.runners.apply import with_budget_preconditions
 from support.sweeps import seeds
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.group_rules import broken_groups
 from kubestow.framework.rules.composites import gang_of
 from kubestow.framework.state.moves import Bind, Deallocate, Leave, Mark
 from kubestow.framework.state.state import State
 from kubestow.models.plan import Binding, Stats
+from kubestow.outcomes.apply import apply_move, deallocate, fits
+from kubestow.outcomes.document import build_plan
+from kubestow.outcomes.measures.group_rules import broken_groups
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
+from kubestow.outcomes.replay import ReplayFailure, replay
 from kubestow.planners.apply.requests import requests_of
 from kubestow.planners.check.plans import check_plan
 from kubestow.solver.api import solve, solve_greedy_round, solve_round
-from kubestow.solver.ordering.deferring import apply_with_retries
-from kubestow.solver.plans.apply import apply_move, deallocate, fits
-from kubestow.solver.plans.document import build_plan
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.plans.replay import ReplayFailure, replay
+from kubestow.solver.decoder.deferring import apply_with_retries
 
 NODES = (
     node("a", cpu="4", zone="a"),

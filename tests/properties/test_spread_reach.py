@@ -10,7 +10,7 @@ from support.sweeps import seeds
 
 import kubestow as ks
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.spread_reach import highest_minima
+from kubestow.outcomes.spread_reach import highest_minima
 
 REPLICA = web.req(cpu="1").spread("zone").spread("hostname")
 

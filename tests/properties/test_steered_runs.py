@@ -30,22 +30,22 @@ from support.paths import ROOT
 from support.sweeps import seeds
 
 import kubestow as ks
+from kubestow.comparison.compare import compare
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.rights.obstacles import may_preempt_under_rights
 from kubestow.framework.state.state import State
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Plan
+from kubestow.outcomes.apply import new_allocations
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
+from kubestow.outcomes.replay import inadmissible
+from kubestow.outcomes.rights.obstacles import may_preempt_under_rights
 from kubestow.planners.check.plans import check_plan
-from kubestow.planners.comparison.compare import compare
 from kubestow.solver import greedy_variants
 from kubestow.solver.api import solve, solve_round
+from kubestow.solver.baseline import GreedyResult, greedy_outcome
 from kubestow.solver.greedy_variants import _variants, varied
-from kubestow.solver.plans.apply import new_allocations
-from kubestow.solver.plans.greedy_baseline import GreedyResult, greedy_outcome
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.plans.replay import inadmissible
 from kubestow.solver.steering.levels import schedule_level
 from kubestow.solver.steering.run import Guide, SteeredRun
 

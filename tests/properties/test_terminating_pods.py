@@ -10,22 +10,23 @@ from support.builders.core import budget, cluster, node, pod
 from support.generators.why import OPTIONS
 
 import kubestow as ks
+from kubestow.certificates.pools.verifier import certifiable
+from kubestow.diagnosis.why.question import why
 from kubestow.framework.state.moves import Bind, Leave
 from kubestow.framework.state.state import State
 from kubestow.instances.parsing.timestamps import NewestTimestamp
 from kubestow.models.kubernetes.meta import Condition
-from kubestow.planners.certificates.search import certificates_of
-from kubestow.planners.certificates.verifier import certifiable
+from kubestow.outcomes.nominations import derive_nominations
+from kubestow.outcomes.objective import evaluate_outcome
 from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.plans import check_plan
-from kubestow.planners.diagnosis.why.question import why
 from kubestow.reports.diagnosis.why import why_report
-from kubestow.solver.api import SolveOptions, solve_round
-from kubestow.solver.deadline import Deadline
-from kubestow.solver.plans.nominations import derive_nominations
-from kubestow.solver.plans.objective import evaluate_outcome
+from kubestow.runtime.deadline import Deadline
+from kubestow.solver.api import solve_round
+from kubestow.solver.options import SolveOptions
 from kubestow.solver.polish.candidate import EditablePlan
 from kubestow.solver.polish.reprieve import drop_needless_waits
+from kubestow.solver.proofs.pool_search import certificates_of
 
 NODE = node("a", cpu="4")
 NEW = pod("new").req(cpu="1").priority(900).tolerate("")

@@ -12,13 +12,13 @@ from support.runners.kernels import model_of
 from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.framework.build import build_cluster
+from kubestow.outcomes.outcome import Outcome
 from kubestow.solver.api import solve
 from kubestow.solver.arrays.decoding import assignment_of, decode
 from kubestow.solver.kernel import search
 from kubestow.solver.kernel.search_state import NONE, TARGET_NODE
 from kubestow.solver.local.search import empty_state
 from kubestow.solver.local.state import copy_state
-from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search import array_search
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import RelaxedMethod

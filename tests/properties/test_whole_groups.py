@@ -18,14 +18,14 @@ from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.group_rules import partly_evicted
 from kubestow.framework.rules.composites import composites
 from kubestow.framework.rules.groups import groups
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Step
 from kubestow.models.snapshot import Snapshot
+from kubestow.outcomes.measures.group_rules import partly_evicted
+from kubestow.outcomes.replay import ReplayFailure, replay
 from kubestow.solver.api import solve, solve_greedy
-from kubestow.solver.plans.replay import ReplayFailure, replay
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 60)))

@@ -20,7 +20,8 @@ from support.runners.groups import rack
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InputError
 from kubestow.reports.placement.domains import default_topology_key, topology
-from kubestow.solver.api import SolveOptions, solve_greedy_round, solve_round
+from kubestow.solver.api import solve_greedy_round, solve_round
+from kubestow.solver.options import SolveOptions
 
 OPTIONS = SolveOptions(workers=1)
 MEMBER = pod("m").req(cpu="2").priority(10).member("g")

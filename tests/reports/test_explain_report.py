@@ -11,7 +11,7 @@ from support.builders.core import budget, cluster, group, node, pod
 
 import kubestow
 from kubestow.cli import main
-from kubestow.framework.runs.explain import explain
+from kubestow.diagnosis.trace import explain
 from kubestow.reports.diagnosis.explain import explain_report
 from kubestow.reports.terminal.output import show
 

@@ -5,10 +5,10 @@ import threading
 
 import pytest
 
-from kubestow.models.progress import URGENT_REMARK
 from kubestow.reports.terminal.progress import PLAIN_PACE, TERMINAL_PACE, ProgressReport, Step, describe
 from kubestow.reports.terminal.verbose_log import VerboseLogger
-from kubestow.solver.lateness import ShortLimitNotice
+from kubestow.runtime.lateness import ShortLimitNotice
+from kubestow.runtime.progress import URGENT_REMARK
 from kubestow.solver.options import Progress
 
 UPDATE = Progress(tier="scheduled[priority=0]", sense="max", incumbent=12, bound=15, seconds=3.0)

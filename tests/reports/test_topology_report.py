@@ -18,7 +18,8 @@ from kubestow.models.topology import Topology
 from kubestow.reports.placement.diagram import topology_report
 from kubestow.reports.placement.domains import topology
 from kubestow.reports.terminal.output import show
-from kubestow.solver.api import SolveOptions, solve_greedy_round, solve_round
+from kubestow.solver.api import solve_greedy_round, solve_round
+from kubestow.solver.options import SolveOptions
 
 MEMBER = pod("m").req(cpu="2").priority(10).member("g")
 

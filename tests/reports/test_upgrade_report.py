@@ -5,8 +5,8 @@ import io
 import pytest
 from support.builders.core import cluster, node, pod
 
+from kubestow.comparison.upgrade import upgrade
 from kubestow.models.kubernetes.kube_version import KubeVersion
-from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.rounds.upgrade import upgrade_report
 from kubestow.reports.terminal.output import show
 

@@ -6,13 +6,13 @@ import pytest
 from support.builders.what_if import changed, cluster, node, pod
 
 from kubestow.models.results.what_if import WhatIf
-from kubestow.planners.comparison.what_if import what_if
+from kubestow.planners.what_if.answer import what_if
 from kubestow.reports.diagnosis.wording import worded
 from kubestow.reports.html.page import changes_page
 from kubestow.reports.rounds.what_if import what_if_report
 from kubestow.reports.terminal.output import show
 from kubestow.reports.terminal.page import LINES, Layout
-from kubestow.solver.api import SolveOptions
+from kubestow.solver.options import SolveOptions
 
 PAGE = """\
 cluster: scheduling before and after a change

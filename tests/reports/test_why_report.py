@@ -11,7 +11,7 @@ from support.generators.why import OPTIONS
 
 import kubestow
 from kubestow.cli import main
-from kubestow.planners.diagnosis.why.question import why
+from kubestow.diagnosis.why.question import why
 from kubestow.reports.diagnosis.why import why_report
 from kubestow.reports.terminal.output import show
 

@@ -15,7 +15,7 @@ from kubestow.models.inputs.scenario import SECOND, Put, Scenario, TimedEvent
 from kubestow.models.kubernetes.annotations import REVISION
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.lifecycle.owners import workloads_in
-from kubestow.planners.comparison.rollouts import with_rollouts
+from kubestow.planners.what_if.rollouts import with_rollouts
 
 NODES = [node(name, cpu="50") for name in "abcd"]
 TOO_LARGE = "51"

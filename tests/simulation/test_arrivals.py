@@ -11,7 +11,7 @@ from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.instances.scenarios.streams import with_load
 from kubestow.models.inputs.placements import Placements
 from kubestow.models.inputs.scenario import SECOND
-from kubestow.planners.over_time.scenarios import simulation_of
+from kubestow.planners.simulate.scenarios import simulation_of
 from kubestow.simulation.job_statistics import job_statistics
 
 

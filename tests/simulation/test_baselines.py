@@ -6,9 +6,9 @@ import random
 import pytest
 
 import kubestow as ks
+from kubestow.comparison.given import score_given
 from kubestow.instances import catalogue
 from kubestow.instances.inputs.placements import returned_placements
-from kubestow.planners.comparison.given import score_given
 from kubestow.planners.policies.baselines import BASELINES
 from kubestow.solver.options import SolveOptions
 

@@ -18,7 +18,7 @@ from kubestow.models.inputs.scenario import SECOND, Cordon, Delete, Put, Scenari
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.scheduling import PodGroup
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.over_time.simulate import OptimalScheduler
+from kubestow.planners.simulate.simulate import OptimalScheduler
 from kubestow.simulation import groups as simulated_groups
 from kubestow.simulation.greedy import GreedyScheduler
 

@@ -7,7 +7,7 @@ from support.builders.scenarios import pod, table, write_scenario
 
 from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.kubernetes.kube_version import KubeVersion
-from kubestow.planners.over_time.scenarios import simulation_of
+from kubestow.planners.simulate.scenarios import simulation_of
 
 GUARD = {
     "apiVersion": "scheduling.k8s.io/v1",

@@ -8,15 +8,15 @@ import pytest
 from support.generators.job_traces import node, random_trace, template, trace
 
 import kubestow as ks
-from kubestow.framework.planning.measures.weights import placed_weight
 from kubestow.instances.writing import snapshot_json
 from kubestow.models.inputs.scenario import SECOND, TimedJob
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.over_time import round_planner
-from kubestow.planners.over_time.live_plan import LivePlan
-from kubestow.planners.over_time.round_planner import RoundPlanner
-from kubestow.planners.over_time.scenarios import simulation_of
+from kubestow.outcomes.measures.weights import placed_weight
 from kubestow.planners.policies import round_index
+from kubestow.planners.simulate import round_planner
+from kubestow.planners.simulate.live_plan import LivePlan
+from kubestow.planners.simulate.round_planner import RoundPlanner
+from kubestow.planners.simulate.scenarios import simulation_of
 from kubestow.simulation.summary import summary
 from kubestow.solver.options import SolveOptions
 

@@ -16,7 +16,7 @@ from kubestow.models.kubernetes.annotations import REVISION
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.lifecycle.owners import workloads_in
 from kubestow.models.lifecycle.pod_factory import PodFactory
-from kubestow.planners.comparison.rollouts import with_rollouts
+from kubestow.planners.what_if.rollouts import with_rollouts
 
 NODES = [node("a", "x", "20"), node("b", "y", "20")]
 

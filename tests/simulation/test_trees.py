@@ -17,7 +17,7 @@ from kubestow.models.inputs.scenario import SECOND, Cordon, Delete, Put, Scenari
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.kubernetes.scheduling import CompositePodGroup, PodGroup, Workload
-from kubestow.planners.over_time.simulate import OptimalScheduler
+from kubestow.planners.simulate.simulate import OptimalScheduler
 from kubestow.simulation.greedy import GreedyScheduler
 
 BOTH = pytest.mark.parametrize("scheduler", [GreedyScheduler, OptimalScheduler])

@@ -6,8 +6,8 @@ import pytest
 from support.runners.simulation import Run, bundled, scenario
 
 from kubestow.models.inputs.scenario import SECOND
-from kubestow.planners.over_time import round_planner
-from kubestow.planners.over_time.simulate import OptimalScheduler
+from kubestow.planners.simulate import round_planner
+from kubestow.planners.simulate.simulate import OptimalScheduler
 
 # Two PDBs cover the victim, so the eviction API returns 500, and its guard forbids deletion.
 TWO_BUDGETS = """

@@ -9,9 +9,9 @@ import pytest
 from support.builders.core import cluster, pod
 
 from kubestow.framework.build import build_cluster
-from kubestow.solver.plans.bound import Bound, Source, tiers_of
-from kubestow.solver.plans.objective import ObjectiveVector, TierValue
-from kubestow.solver.plans.outcome import Outcome
+from kubestow.outcomes.bound import Bound, Source, tiers_of
+from kubestow.outcomes.objective import ObjectiveVector, TierValue
+from kubestow.outcomes.outcome import Outcome
 from kubestow.solver.search.incumbent import Incumbent
 
 NAMES = (("scheduled[priority=0]", "max"), ("violations", "min"), ("evicted", "min"))

@@ -2,7 +2,8 @@
 
 from support.builders.core import cluster, node, pod
 
-from kubestow.solver.api import SolveOptions, solve
+from kubestow.solver.api import solve
+from kubestow.solver.options import SolveOptions
 
 
 def test_own_certifier_receives_the_whole_plan():

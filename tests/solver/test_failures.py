@@ -9,9 +9,9 @@ from support.runners.search_params import add_first_method
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.framework.state.moves import Bind
+from kubestow.outcomes.bound import Bound, Source
+from kubestow.outcomes.outcome import Outcome
 from kubestow.solver.failures import STRICT_ENV_VAR
-from kubestow.solver.plans.bound import Bound, Source
-from kubestow.solver.plans.outcome import Outcome
 
 INSTANCE = "zone-spread-dead-end"
 

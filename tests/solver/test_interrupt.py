@@ -8,7 +8,8 @@ import pytest
 
 from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
-from kubestow.solver.api import SolveOptions, solve_both
+from kubestow.solver.api import solve_both
+from kubestow.solver.options import SolveOptions
 from kubestow.solver.search import tier_search as search
 
 # Use a separate process, so that the signal reaches no other test.

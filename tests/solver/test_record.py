@@ -8,12 +8,12 @@ from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Plan, Tier
 from kubestow.models.search_point import SearchPoint
+from kubestow.outcomes.objective import TierValue
+from kubestow.runtime.deadline import monotonic
 from kubestow.solver.api import solve
-from kubestow.solver.deadline import monotonic
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.decomposition.records import PartTiers, added_up
 from kubestow.solver.decomposition.search import search_round
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.objective import TierValue
 from kubestow.solver.record import MAX_POINTS, Record, progress_of, thinned
 
 

@@ -7,7 +7,7 @@ from threading import Event
 
 import pytest
 
-from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.runtime.deadline import NEVER, Deadline
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.spare_core import SpareCoreTask
 

@@ -15,30 +15,30 @@ from support.runners.search_params import cp_sat_not_first, set_search_parameter
 from support.sweeps import few_or_all
 
 import kubestow as ks
+from kubestow.comparison.compare import compare
+from kubestow.comparison.harm import cascade
+from kubestow.comparison.harm.notes import harm_notes
 from kubestow.encoders import encode
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.context import Context
 from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models import checkpoints
-from kubestow.planners.comparison.compare import compare
-from kubestow.planners.harm import cascade
-from kubestow.planners.harm.notes import harm_notes
+from kubestow.outcomes import document
+from kubestow.runtime import checkpoints
+from kubestow.runtime.deadline import Deadline, OutOfTime, peek_clock, uninterrupted, use_clock
+from kubestow.runtime.lateness import clearly_exceeds
+from kubestow.runtime.work import metering
 from kubestow.solver import api, greedy_run, replayed_plan, round_clock
 from kubestow.solver.arrays.costs import build_costs
 from kubestow.solver.arrays.model import build_model
-from kubestow.solver.deadline import Deadline, OutOfTime, peek_clock, uninterrupted, use_clock
+from kubestow.solver.baseline import greedy_outcome
+from kubestow.solver.decoder.assignment import Assignment
+from kubestow.solver.decoder.sequencer import Sequencer
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.kernel import relaxation, search
-from kubestow.solver.lateness import clearly_exceeds
 from kubestow.solver.node_relaxation.program import build_program
-from kubestow.solver.ordering.assignment import Assignment
-from kubestow.solver.ordering.sequencer import Sequencer
-from kubestow.solver.plans import document
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.search import state, tier_search
-from kubestow.solver.work import metering
 
 LIMIT = 10.0
 # Readings of the clock after the limit, when each costs a constant amount of work.
@@ -94,7 +94,7 @@ def test_run_stops_promptly_at_any_clock_reading(make, first, seed, monkeypatch)
             f"kubestow.solver.{module}.uninterrupted", lambda: checkpoints.checking(do_nothing)
         )
     # Greedy always runs to its end, and the estimate of that end reads the clock in every cycle.
-    monkeypatch.setattr("kubestow.solver.greedy_pace.peek_clock", lambda: 0.0)
+    monkeypatch.setattr("kubestow.runtime.greedy_pace.peek_clock", lambda: 0.0)
     # A tiny search for preferences has a limit on its steps instead of a deadline.
     monkeypatch.setattr("kubestow.solver.preferences.search._TINY_SEARCH", 0)
     snapshot, random = make(seed), Random(f"{make.__name__} {seed}")

@@ -8,7 +8,7 @@ from click.testing import CliRunner
 
 import kubestow as ks
 from kubestow.cli import main
-from kubestow.models.progress import ignore_progress
+from kubestow.runtime.progress import ignore_progress
 from kubestow.solver.options import SolveOptions
 from kubestow.studies.shrinking import cases
 from kubestow.studies.shrinking.contest import Contest, OutOfTime

@@ -21,7 +21,7 @@ PATHS = ("/src", "/wheels", "/tmp")
 # Succeeds only if both kernels are in the cache: a miss returns None.
 LOAD_KERNELS = (
     "from kubestow.solver.kernel.compiler import load_kernel, relaxation, search; "
-    "from kubestow.solver.deadline import Deadline; "
+    "from kubestow.runtime.deadline import Deadline; "
     "assert all(load_kernel(module, Deadline.after(60)) for module in (search, relaxation))"
 )
 

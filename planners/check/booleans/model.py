@@ -15,11 +15,11 @@ from ortools.sat.python import cp_model
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions import names
-from ....framework.planning.default_limits import default_limits
 from ....framework.rules.eviction_limits import never_evict_mask
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.state.state import State
 from ....models.kubernetes.volumes import InTreeSources
+from ....outcomes.default_limits import default_limits
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

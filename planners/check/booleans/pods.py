@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 
 from ....framework.definitions import names
 from ....framework.index.quota_charges import charges_on, is_charged
-from ....framework.planning.default_limits import default_limits
 from ....framework.rules.budgets import budgets
 from ....framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ....framework.rules.groups import NO_DOMAIN, Group, groups
 from ....framework.rules.reclaiming import initial_usage, owners_of, reclaim_limits
-from ....solver.plans.preemptors import may_preempt
+from ....outcomes.default_limits import default_limits
+from ....outcomes.preemptors import may_preempt
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

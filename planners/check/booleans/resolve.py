@@ -13,10 +13,10 @@ from ....framework.dra.allocation import Pick, allocation_from_picks
 from ....framework.dra.index import claim_keys, device_index
 from ....framework.state.moves import Bind, Deallocate, Leave, Mark
 from ....framework.state.state import State
-from ....solver.plans.device_allocations import newest_devices
-from ....solver.plans.objective import evaluate_outcome
-from ....solver.plans.outcome import Outcome
-from ....solver.plans.replay import inadmissible, replay_moves
+from ....outcomes.device_allocations import newest_devices
+from ....outcomes.objective import evaluate_outcome
+from ....outcomes.outcome import Outcome
+from ....outcomes.replay import inadmissible, replay_moves
 from .devices import add_devices
 from .model import BooleanModel, TooLarge
 from .pods import add_pods

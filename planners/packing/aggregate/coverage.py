@@ -20,7 +20,7 @@ import numpy as np
 
 from ....encoders.moves import movable_by_class
 from ....framework.rules.spread import hard_constraints
-from ....models.checkpoints import with_checkpoints
+from ....runtime.checkpoints import with_checkpoints
 from ....solver.arrays.model import MaskTable
 from ..node_domains import has_domain_per_node
 from .spread import spread_floors

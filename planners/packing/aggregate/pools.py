@@ -25,7 +25,7 @@ from ....encoders.terms import Terms
 from ....encoders.topology_spread import spread_groups
 from ....framework.definitions.resources import CPU, MEMORY
 from ....framework.rules.spread import hard_constraints
-from ....models.checkpoints import with_checkpoints
+from ....runtime.checkpoints import with_checkpoints
 from ..exclusion import pod_limits
 from .dimensions import capacity_tables
 

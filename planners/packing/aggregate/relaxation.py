@@ -17,11 +17,11 @@ import numpy as np
 from ....encoders.moves import n_pending
 from ....encoders.terms import Goal, Terms
 from ....models import tiers
+from ....outcomes.bound import Source
 from ....solver.backends.lp import solve_rows
 from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.lp_relaxation import linearise
 from ....solver.bounds.safe_bounds import safe_bound
-from ....solver.plans.bound import Source
 from ....solver.search.scheduler import Method
 from ..lexicographic import solve_lexicographic
 from ..priced_model import NEW_NODES_TIER, NODES_IN_USE_TIER
@@ -37,8 +37,8 @@ if TYPE_CHECKING:
 
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Ints
+    from ....runtime.deadline import Deadline
     from ....solver.bounds.safe_bounds import Floats
-    from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
     from ....solver.search.state import SearchState
     from ..priced_model import OptionalNodes

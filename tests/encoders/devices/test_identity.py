@@ -22,9 +22,9 @@ from support.builders.devices import (
 from kubestow.encoders import device_problem
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.solver.deadline import NEVER
-from kubestow.solver.ordering.assignment import Assignment
-from kubestow.solver.ordering.sequencer import Sequencer
+from kubestow.runtime.deadline import NEVER
+from kubestow.solver.decoder.assignment import Assignment
+from kubestow.solver.decoder.sequencer import Sequencer
 
 A, GPU = node("a"), device_class()
 p, q = pod_with_claims("p", "x"), pod_with_claims("q", "y")
@@ -106,7 +106,7 @@ def test_no_conflict_is_derived_above_distinct_device_limit(name, limit, has_con
     assert problem.devices.ignores_identity == (not has_conflict)
     sequencer = Sequencer(problem)
     sequencer.context.fits = lambda *_: False  # every binding order fails
-    monkeypatch.setattr("kubestow.solver.ordering.deferring.fits", sequencer.context.fits)
+    monkeypatch.setattr("kubestow.solver.decoder.deferring.fits", sequencer.context.fits)
     [pending_pod] = problem.cluster.pending
     on_first_node_without_victims = Assignment({pending_pod: 0}, frozenset())
     result = sequencer.order(on_first_node_without_victims, NEVER)

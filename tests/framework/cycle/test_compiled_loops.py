@@ -29,8 +29,8 @@ from kubestow.instances.manifests import load_snapshot
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.solver import cycle_loops
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.kernel import compiler
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
 
 RECORDED = sorted(DATA.glob("conformance/*/*.instance.json.gz"))
 GPU, HOST, ZONE, RACK = "example.com/gpu", "kubernetes.io/hostname", "topology.kubernetes.io/zone", "rack"

@@ -10,7 +10,8 @@ from support.runners.filters import PodProbe, run_pass
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.extended import class_by_resource
-from kubestow.solver.api import SolveOptions, solve_both
+from kubestow.solver.api import solve_both
+from kubestow.solver.options import SolveOptions
 
 GPU = "example.com/gpu"
 GPU_CLASS = device_class("gpu", serves=GPU)

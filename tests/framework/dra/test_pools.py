@@ -19,7 +19,8 @@ from support.runners.filters import PodProbe, status_text
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.checker_view import PublishedDevices
 from kubestow.framework.dra.index import device_index
-from kubestow.solver.api import SolveOptions, solve_both
+from kubestow.solver.api import solve_both
+from kubestow.solver.options import SolveOptions
 
 CANNOT_ALLOCATE = "UAU DynamicResources: cannot allocate all claims"
 INVALID_POOL = "UAU DynamicResources: invalid resource pools were encountered"

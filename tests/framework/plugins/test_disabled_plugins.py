@@ -11,10 +11,10 @@ from support.builders.storage import DRIVER, NOW, PROVISIONING_CLASS, WAIT, boun
 from support.builders.storage import claim as volume_claim
 from support.runners.filters import PodProbe, profile, run_pass
 
+from kubestow.diagnosis.trace import explain
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.index.cluster import Cluster
 from kubestow.framework.rules.supported import unsupported
-from kubestow.framework.runs.explain import explain
 from kubestow.framework.state.state import State
 
 Z2 = {"topology.kubernetes.io/zone": "z2"}

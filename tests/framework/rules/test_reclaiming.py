@@ -8,7 +8,7 @@ import kubestow
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind, Leave, Mark
 from kubestow.instances.manifests import snapshot_of
-from kubestow.solver.plans.replay import inadmissible
+from kubestow.outcomes.replay import inadmissible
 
 
 def two_racks(guest_quota, *, sizes=(2, 2), cohort="all"):

@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import budget, cluster, node, pod
 from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 
-from kubestow.framework.runs.explain import explain
+from kubestow.diagnosis.trace import explain
 
 GATES = "DRAPartitionableDevices=true"
 PREEMPTOR = pod("p").req(cpu="2").priority(10)

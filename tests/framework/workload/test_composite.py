@@ -7,9 +7,9 @@ import pytest
 from support.builders.core import cluster, composite, group, node, pod
 from support.runners.moves import format_moves
 
+from kubestow.diagnosis.trace import explain
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.diagnosis import diagnose
-from kubestow.framework.runs.explain import explain
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
 

@@ -5,13 +5,13 @@ import pytest
 from support.builders.core import cluster, composite, group, node, pod
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.group_rules import (
+from kubestow.framework.state.state import State
+from kubestow.outcomes.measures.group_rules import (
     broken_groups,
     group_violation_messages,
     nodes_for_member,
     placements_of,
 )
-from kubestow.framework.state.state import State
 
 NODES = [
     node(name).label(rack=name, block=block) for name, block in (("a1", "A"), ("a2", "A"), ("b1", "B"))

@@ -13,7 +13,6 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.definitions import names
 from kubestow.framework.definitions.status import SUCCESS, Code, Status
-from kubestow.framework.planning.measures.group_rules import group_violation_messages
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.workload.attempt import try_placement
 from kubestow.framework.workload.cycle import schedule_group
@@ -24,6 +23,7 @@ from kubestow.framework.workload.v1_37 import V1_37
 from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.instances.manifests import parse_snapshot
 from kubestow.models.errors import KubestowError
+from kubestow.outcomes.measures.group_rules import group_violation_messages
 
 
 def test_the_proposal_is_the_default():

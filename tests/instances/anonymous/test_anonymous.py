@@ -25,7 +25,7 @@ from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.instances.saved_objects import raw_objects
 from kubestow.models.errors import KubestowError
 from kubestow.models.lifecycle.daemons import is_mirror
-from kubestow.models.progress import ignore_progress
+from kubestow.runtime.progress import ignore_progress
 from kubestow.solver.api import solve, solve_greedy_round
 
 PUBLIC_NAMES = {

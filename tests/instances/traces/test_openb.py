@@ -12,12 +12,13 @@ import kubestow as ks
 from kubestow.cli import main
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.weights import weights_of
 from kubestow.instances.traces.openb import DRIVER, GPU_MILLI, load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.errors import InputError, KubestowError
 from kubestow.models.kubernetes.requests import in_units
-from kubestow.solver.api import SolveOptions, solve, solve_greedy
+from kubestow.outcomes.measures.weights import weights_of
+from kubestow.solver.api import solve, solve_greedy
+from kubestow.solver.options import SolveOptions
 
 FOLDER = DATA / "openb"
 NODES, PODS = FOLDER / "nodes.csv", FOLDER / "pods.csv"

@@ -27,12 +27,12 @@ from support.generators.why import OPTIONS
 from support.oracle.placing import places_any
 from support.sweeps import few_or_all
 
+from kubestow.diagnosis.why.question import why
 from kubestow.framework.build import build_cluster
 from kubestow.models.kubernetes.resource_api import ResourceClaim
 from kubestow.planners.check.booleans.resolve import is_queried_pod_placeable
 from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.exhaustive import MAX_NODES
-from kubestow.planners.diagnosis.why.question import why
 
 CORE_CLAIM = "no plan places it while all of them apply"
 FAMILIES = (tiny_devices, tiny_mixed, tiny_groups, tiny_guards, tiny, tiny_volumes, tiny_trees)

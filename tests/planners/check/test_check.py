@@ -15,6 +15,8 @@ from support.generators.why import OPTIONS
 from support.oracle import placing
 
 from kubestow.cli import main
+from kubestow.comparison.compare import compare
+from kubestow.diagnosis.why.question import why
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
@@ -22,8 +24,6 @@ from kubestow.models.kubernetes.storage import PersistentVolume
 from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.exhaustive import MAX_NODES, places_any
 from kubestow.planners.check.recount import counting_errors
-from kubestow.planners.comparison.compare import compare
-from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.api import solve
 
 P = pod("p").req(cpu="2").priority(10)

@@ -7,9 +7,9 @@ import pytest
 from support.builders.core import cluster, node, pod
 from support.generators.why import OPTIONS
 
+from kubestow.diagnosis.why.question import why
+from kubestow.diagnosis.why.reasons.nodes import UNSCHEDULABLE
 from kubestow.planners.check.documents import check_document
-from kubestow.planners.diagnosis.why.question import why
-from kubestow.planners.diagnosis.why.reasons.nodes import UNSCHEDULABLE
 
 PLAIN = node("a", cpu="2")
 TAINTED = PLAIN.taint(UNSCHEDULABLE, "")

@@ -9,8 +9,8 @@ import kubestow as ks
 from kubestow.models.eviction_limits import PodSelector
 from kubestow.models.lifecycle.owners import with_metadata
 from kubestow.models.moves import MoveOptions
-from kubestow.planners.check.move_answers import move_answer
 from kubestow.planners.check.moves import check_moves
+from kubestow.planners.moves.move_answers import move_answer
 
 A, B = node("a"), node("b")
 WEB = pod("web").owned("ReplicaSet/web").on("a")

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 import kubestow
+from kubestow.diagnosis.why.reasons import reasons_of
 from kubestow.planners.check import stored_rules
-from kubestow.planners.diagnosis.why.reasons import reasons_of
 
 OLD = "volume disk-of-n-2 of claim archive-data is reached from some nodes only"
 

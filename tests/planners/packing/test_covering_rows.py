@@ -6,9 +6,9 @@ from support.builders.core import cluster, node, pod
 
 from kubestow.encoders.build import build_problem
 from kubestow.models import tiers
-from kubestow.planners.disruption.rebalance.relaxation import MoveRelaxation
-from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
-from kubestow.solver.deadline import NEVER
+from kubestow.planners.rebalance.relaxation import MoveRelaxation
+from kubestow.planners.rebalance.round import MoveRequest, move_round
+from kubestow.runtime.deadline import NEVER
 
 N_NODES = 8
 

@@ -8,8 +8,8 @@ from support.assertions.plans import OPTIONS
 
 from kubestow.encoders.terms import Goal, Terms
 from kubestow.planners.packing.lexicographic import solve_lexicographic
+from kubestow.runtime.deadline import Deadline
 from kubestow.solver.backends import cpsat
-from kubestow.solver.deadline import Deadline
 
 
 @pytest.mark.parametrize("sense", ["max", "min"])

@@ -9,18 +9,19 @@ from support.builders.devices import claim, device_class, gpu, pod_with_claims, 
 
 import kubestow as ks
 from kubestow.api.reopen import reopen
+from kubestow.comparison.compare import compare, compared
+from kubestow.comparison.upgrade import upgrade
 from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.results.study import StudiedInstance, StudiedTier, Study
 from kubestow.models.search_point import SearchPoint
-from kubestow.planners.comparison.compare import compare, compared
-from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.html.page import changes_page, round_page, simulation_page, study_page
 from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import timelines
-from kubestow.solver.api import SolveOptions, solve_greedy
+from kubestow.solver.api import solve_greedy
+from kubestow.solver.options import SolveOptions
 
 from ..test_timeline import SAMPLE_EVENTS, log, run_totals, simulation_document
 

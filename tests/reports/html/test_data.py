@@ -13,6 +13,8 @@ from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_on
 
 from kubestow.api.reopen import reopen
+from kubestow.comparison.compare import compared
+from kubestow.comparison.upgrade import upgrade
 from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
@@ -20,8 +22,7 @@ from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Plan, Stats, Tier, Unschedulable
 from kubestow.models.results.study import StudiedInstance, Study
-from kubestow.planners.comparison.compare import compared
-from kubestow.planners.comparison.upgrade import upgrade
+from kubestow.outcomes.replay import ReplayFailure
 from kubestow.reports.html.answers import tier_rows
 from kubestow.reports.html.cluster import BEFORE, cluster_data, cluster_of_plans, states_of, totals
 from kubestow.reports.html.page import round_page, study_page
@@ -29,7 +30,6 @@ from kubestow.reports.html.reading import Rounds, read_document
 from kubestow.reports.html.rules import budget_rows, groups_and_devices, spread_rows
 from kubestow.reports.plots.figures import tiers
 from kubestow.solver.api import solve_greedy
-from kubestow.solver.plans.replay import ReplayFailure
 
 
 def reopened(plan, snapshot):

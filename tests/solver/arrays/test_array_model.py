@@ -16,14 +16,14 @@ from support.sweeps import few_or_all
 
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
+from kubestow.runtime.deadline import Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.arrays.decoding import assignment_of, decode
 from kubestow.solver.arrays.model import OUT, Assignment
-from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import search
 from kubestow.solver.local.search import LocalSearch
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.work import metering
 
 SEEDS = range(few_or_all(3, 200))
 HUGE_COST = 2**40

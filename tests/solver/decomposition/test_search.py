@@ -19,12 +19,12 @@ from support.runners.decomposition import (
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
-from kubestow.solver.deadline import monotonic
+from kubestow.outcomes.objective import TierValue
+from kubestow.outcomes.replay import replay
+from kubestow.runtime.deadline import monotonic
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.decomposition.records import PartTiers, totals
 from kubestow.solver.decomposition.search import MIN_PART_WEIGHT, search_round
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.objective import TierValue
-from kubestow.solver.plans.replay import replay
 
 
 @pytest.mark.parametrize(

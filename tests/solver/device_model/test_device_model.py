@@ -18,8 +18,8 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.api import solve
 from kubestow.solver.arrays.decoding import assignment_of, decode
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.device_model.states import binding_meters, state_graph
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.search import array_search
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import RelaxedMethod

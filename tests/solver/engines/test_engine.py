@@ -19,14 +19,14 @@ from support.runners.study import study
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InternalError, KubestowError
+from kubestow.outcomes.bound import tiers_of
+from kubestow.runtime.deadline import monotonic
 from kubestow.solver.api import solve
-from kubestow.solver.deadline import monotonic
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.engines.dask_engine import require_dask
 from kubestow.solver.engines.engine import BackgroundTask, InProcess, Processes, engine_for
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.plans.bound import tiers_of
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
 
 ONE_PART = round_of(node("a", cpu="1"), pod("p").req(cpu="1"))
 

@@ -19,8 +19,8 @@ from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.framework.loops.active import INTERPRETED
 from kubestow.reports.terminal.progress import ProgressReport
+from kubestow.runtime.deadline import use_clock
 from kubestow.solver.api import solve
-from kubestow.solver.deadline import use_clock
 from kubestow.solver.kernel import compiler, relaxation, search
 from kubestow.solver.search import array_search
 from kubestow.solver.search.array_methods import LocalSearchMethod

@@ -9,6 +9,7 @@ from support.builders.core import cluster, group, node, pod
 from support.builders.storage import PROVISIONING_CLASS, claim
 from support.runners.kernels import model_of
 
+from kubestow.outcomes.outcome import Outcome
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.kernel import gang_insertion, search
 from kubestow.solver.kernel.assignment import move, passes_filters, undo_all
@@ -16,7 +17,6 @@ from kubestow.solver.kernel.dependants import remove_with_dependants
 from kubestow.solver.kernel.search_state import ANY_CARDS, HARD, NONE, TARGET_NODE
 from kubestow.solver.local.search import empty_state
 from kubestow.solver.local.state import copy_state
-from kubestow.solver.plans.outcome import Outcome
 
 ZONES = [node(name, cpu="100", zone=name) for name in "abc"]
 

@@ -12,7 +12,8 @@ from support.generators.families import TINY
 from support.runners.kernels import ensure_compiled, model_of
 from support.sweeps import few_or_all
 
-from kubestow.solver.deadline import Deadline
+from kubestow.runtime.deadline import Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.kernel import search
 from kubestow.solver.kernel.counters import add_to_counter, find_cell
 from kubestow.solver.kernel.search_state import (
@@ -30,7 +31,6 @@ from kubestow.solver.kernel.search_state import (
 )
 from kubestow.solver.local.search import LocalSearch, empty_state
 from kubestow.solver.local.state import copy_state
-from kubestow.solver.work import metering
 
 # Limits on the effort of one task, which keep plain Python fast.
 MAX_PATIENCE, MAX_STEPS = 16, 60

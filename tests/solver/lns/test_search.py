@@ -16,13 +16,13 @@ from kubestow.instances.generators.generated import deployments, packing
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
-from kubestow.solver.deadline import Deadline
+from kubestow.runtime.deadline import Deadline
+from kubestow.solver.decoder.decoding import apply_and_fill, assign_pods, count_by_class
 from kubestow.solver.lns import neighbourhoods, search
 from kubestow.solver.lns.search import LargeNeighbourhoodSearch
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.model.submodel import Submodels
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.decoding import apply_and_fill, assign_pods, count_by_class
 
 ROUNDS = {
     "resource requests only": lambda: packing(

@@ -14,11 +14,11 @@ from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.checkpoints import checkpoint
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import EvictionLimits
+from kubestow.runtime.checkpoints import checkpoint
+from kubestow.runtime.deadline import Deadline, use_clock
 from kubestow.solver import api, finishing, greedy_run, plan_search, replayed_plan
-from kubestow.solver.deadline import Deadline, use_clock
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import search
 from kubestow.solver.search.array_methods import LocalSearchMethod

@@ -6,12 +6,12 @@ from support.builders.core import cluster, node, pod
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
+from kubestow.outcomes.outcome import Outcome
+from kubestow.runtime.deadline import NEVER, Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.arrays.decoding import assignment_of
-from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search.array_search import new_local_search
-from kubestow.solver.work import metering
 
 # Each node is full with one low pod of 3 CPUs and one of 1, except the last, which lacks the small one.
 N_NODES = 12

@@ -18,7 +18,8 @@ from support.builders.devices import (
     zone,
 )
 
-from kubestow.solver.api import SolveOptions, solve
+from kubestow.solver.api import solve
+from kubestow.solver.options import SolveOptions
 
 GPU = device_class()
 A, B = node("a", zone="z1"), node("b", zone="z1")

@@ -4,12 +4,12 @@ import pytest
 from support.runners.kernels import ensure_compiled, model_of
 
 import kubestow as ks
-from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.runtime.deadline import NEVER, Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.kernel import search as search_kernel
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
-from kubestow.solver.work import metering
 
 pytestmark = pytest.mark.slow
 

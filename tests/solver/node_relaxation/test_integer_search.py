@@ -7,18 +7,18 @@ import pytest
 from support.builders.core import cluster, group, node, pod
 from support.runners.kernels import ensure_compiled, model_of
 
+from kubestow.outcomes.outcome import Outcome
+from kubestow.runtime.deadline import NEVER, Deadline
+from kubestow.runtime.work import charge, metering
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.arrays.model import OUT
-from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.node_relaxation.integer_form import IntegerForm
 from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.node_relaxation.tier_program import TierProgram
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search.relaxation_methods import IntegerProgram
-from kubestow.solver.work import charge, metering
 
 NODES_PER_RACK = 3
 RACKS = cluster(

@@ -6,7 +6,8 @@ from support.runners.kernels import ensure_compiled, model_of
 
 import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.runtime.deadline import NEVER, Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.kernel import search as search_kernel
 from kubestow.solver.local.search import LocalSearch
@@ -14,7 +15,6 @@ from kubestow.solver.node_relaxation import relaxation, rounding
 from kubestow.solver.node_relaxation.pattern_program import PatternProgram
 from kubestow.solver.node_relaxation.slots import SlotSizes
 from kubestow.solver.node_relaxation.spread_minima import SpreadMinima
-from kubestow.solver.work import metering
 
 pytestmark = pytest.mark.slow
 

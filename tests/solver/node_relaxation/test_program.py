@@ -4,13 +4,13 @@ import pytest
 from support.builders.core import cluster, group, node, pod
 from support.runners.kernels import ensure_compiled, model_of
 
+from kubestow.outcomes.outcome import Outcome
+from kubestow.runtime.deadline import Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.arrays.decoding import assignment_of
-from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.work import metering
 
 WEB = pod("web").label(app="x").req(cpu="100m")
 

@@ -6,13 +6,13 @@ from support.builders.core import cluster, node, pod
 from support.runners.kernels import ensure_compiled, model_of
 
 import kubestow as ks
+from kubestow.runtime.deadline import Deadline
+from kubestow.runtime.work import metering
 from kubestow.solver.arrays.model import Assignment
-from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import relaxation, search
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation.linear_master import LinearMaster
 from kubestow.solver.node_relaxation.program import build_program
-from kubestow.solver.work import metering
 
 
 @pytest.mark.parametrize(

@@ -9,13 +9,13 @@ from support.generators.families import TINY, cluster_or_skip
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.soft_constraints import unmet_soft_constraints
 from kubestow.framework.state.moves import Bind, Leave, Mark
-from kubestow.solver.deadline import NEVER
-from kubestow.solver.ordering.deferring import apply_with_retries
-from kubestow.solver.plans.objective import end_state, evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.plans.replay import inadmissible, replay_moves
+from kubestow.outcomes.measures.soft_constraints import unmet_soft_constraints
+from kubestow.outcomes.objective import end_state, evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
+from kubestow.outcomes.replay import inadmissible, replay_moves
+from kubestow.runtime.deadline import NEVER
+from kubestow.solver.decoder.deferring import apply_with_retries
 from kubestow.solver.polish import reprieve
 from kubestow.solver.polish.candidate import EditablePlan, apply_by_bisection
 from kubestow.solver.polish.filling import fill_free_capacity

@@ -8,8 +8,9 @@ from support.builders.core import cluster, node, pod
 from support.oracle.preferences import NODE_PAIR, cost_of_outcome, lowest_cost
 from support.sweeps import seeds
 
-from kubestow.solver.api import SolveOptions, solve_round
-from kubestow.solver.plans.objective import evaluate_outcome
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.solver.api import solve_round
+from kubestow.solver.options import SolveOptions
 from kubestow.solver.polish.candidate import EditablePlan
 from kubestow.solver.polish.relocation import relocate
 

@@ -5,17 +5,17 @@ from support.runners.rendering import rendered
 from support.runners.search_params import add_first_method, only_methods, set_search_parameters
 
 import kubestow as ks
+from kubestow.certificates.knapsacks import verifier
 from kubestow.framework.build import build_cluster
-from kubestow.framework.certificates import verifier
 from kubestow.models.errors import BoundContradiction
+from kubestow.outcomes.bound import Source
 from kubestow.reports.terminal.view import View
+from kubestow.runtime.deadline import Deadline, OutOfTime
 from kubestow.solver import api
-from kubestow.solver.deadline import Deadline, OutOfTime
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation import relaxation
 from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.plans.bound import Source
 from kubestow.solver.proofs import prover
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.audit import Audit

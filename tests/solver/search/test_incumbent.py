@@ -16,14 +16,14 @@ from support.runners.search_params import only_methods
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import BoundContradiction
+from kubestow.outcomes.bound import Bound, Source
+from kubestow.outcomes.objective import ObjectiveVector, TierValue
+from kubestow.outcomes.outcome import Outcome
 from kubestow.solver.api import solve
 from kubestow.solver.decomposition import search as decomposition
 from kubestow.solver.decomposition.part_search import search_part
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
-from kubestow.solver.plans.bound import Bound, Source
-from kubestow.solver.plans.objective import ObjectiveVector, TierValue
-from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search import exact
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.domain_relaxation import DomainRelaxation

@@ -12,12 +12,12 @@ from support.runners.search_params import only_methods
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind, Leave, Mark
-from kubestow.solver.deadline import NEVER
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
+from kubestow.runtime.deadline import NEVER
+from kubestow.solver.baseline import GreedyResult
 from kubestow.solver.kernel import search
 from kubestow.solver.local.search import LocalSearch
-from kubestow.solver.plans.greedy_baseline import GreedyResult
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.late_baseline import LateBaseline
 from kubestow.solver.search.tier_search import RoundSearch

@@ -11,21 +11,21 @@ from support.runners.search_params import only_methods, set_search_parameters
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
+from kubestow.outcomes.bound import Source
+from kubestow.outcomes.outcome import Outcome
+from kubestow.runtime.deadline import NEVER, use_clock
+from kubestow.runtime.work import metering
 from kubestow.solver.arrays.decoding import assignment_of
-from kubestow.solver.deadline import NEVER, use_clock
+from kubestow.solver.decoder.decoding import apply_and_fill
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.node_relaxation.pattern_master import PatternMaster
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
-from kubestow.solver.ordering.decoding import apply_and_fill
-from kubestow.solver.plans.bound import Source
-from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search import exact
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.array_search import new_relaxation
 from kubestow.solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
 from kubestow.solver.search.relaxation_methods import ColumnGeneration
 from kubestow.solver.search.tier_search import RoundSearch
-from kubestow.solver.work import metering
 
 SCHEDULED = tiers.scheduled(0)
 

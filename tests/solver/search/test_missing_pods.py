@@ -13,11 +13,11 @@ from support.sweeps import seeds
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
+from kubestow.outcomes.outcome import Outcome
 from kubestow.solver import api
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.lns.missing_pods import PlanByClass
 from kubestow.solver.lns.subround import Subround
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search import missing_pods
 
 ALONE = replace(OPTIONS, work_limit=20, methods=["missing-pods"])

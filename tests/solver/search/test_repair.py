@@ -12,12 +12,12 @@ from kubestow.framework.state.moves import Bind, Leave, Mark, bound_nodes
 from kubestow.instances.generators.generated import deployments, packing
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.solver.ordering.decoding import apply_and_fill
-from kubestow.solver.plans.apply import new_allocations
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.objective import end_state, evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.plans.replay import inadmissible
+from kubestow.outcomes.apply import new_allocations
+from kubestow.outcomes.objective import end_state, evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
+from kubestow.outcomes.replay import inadmissible
+from kubestow.solver.baseline import greedy_outcome
+from kubestow.solver.decoder.decoding import apply_and_fill
 from kubestow.solver.search.repair import admissible_part
 
 ROUNDS = {

@@ -9,7 +9,7 @@ from support.builders.core import cluster, node, pod
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.solver.deadline import OutOfTime, use_clock
+from kubestow.runtime.deadline import OutOfTime, use_clock
 from kubestow.solver.failures import STRICT_ENV_VAR, collecting_errors
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.params import SearchParams

@@ -9,7 +9,7 @@ from support.builders.core import cluster, node, pod
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.solver.deadline import NEVER, monotonic
+from kubestow.runtime.deadline import NEVER, monotonic
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.params import SearchParams
 from kubestow.solver.search.scheduler import Method, schedule, search_lock_released

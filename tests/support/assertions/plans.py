@@ -5,8 +5,9 @@ from dataclasses import replace
 import pytest
 
 from kubestow.framework.build import build_cluster
-from kubestow.solver.api import SolveOptions, solve, solve_both
-from kubestow.solver.plans.replay import replay
+from kubestow.outcomes.replay import replay
+from kubestow.solver.api import solve, solve_both
+from kubestow.solver.options import SolveOptions
 from support.builders.core import manifest
 from support.oracle.exhaustive import best_plan
 from support.runners.moves import format_moves

@@ -1,8 +1,8 @@
 """Clusters with movable pods, and a short notation for move steps."""
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.moves.moving import move_cluster_from
 from kubestow.models.moves import MoveOptions, MoveStep
+from kubestow.outcomes.moves.moving import move_cluster_from
 from support.builders.core import cluster
 
 

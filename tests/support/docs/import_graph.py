@@ -24,7 +24,12 @@ PACKAGES = (
     "reports",
     "studies",
     "planners",
+    "diagnosis",
+    "comparison",
     "solver",
+    "certificates",
+    "outcomes",
+    "runtime",
     "encoders",
     "simulation",
     "framework",
@@ -125,7 +130,7 @@ def graph(root: Path = ROOT) -> Graph:
 def package_of(module: str) -> str:
     """Cut a module's name after its second level.
 
-    `solver.plans.replay` gives the subpackage `solver.plans`; `solver.api` and `cli` stay as they are.
+    `outcomes.replay` gives the subpackage `outcomes`; `solver.api` and `cli` stay as they are.
     """
     return ".".join(module.split(".")[:2])
 

@@ -6,11 +6,11 @@ from io import BytesIO
 from pathlib import Path
 
 from kubestow.api.reopen import reopen
+from kubestow.comparison.compare import compare
 from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import load_snapshot, snapshot_of
-from kubestow.planners.comparison.compare import compare
 from kubestow.reports.html.page import round_page
 from kubestow.reports.html.reading import Rounds
 from kubestow.solver.options import SolveOptions

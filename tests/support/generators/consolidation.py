@@ -11,12 +11,12 @@ from itertools import product
 from random import Random
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.moves.moving import move_cluster_from
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.moves import MoveOptions
-from kubestow.planners.capacity.consolidate.answer import build_request
+from kubestow.outcomes.moves.moving import move_cluster_from
+from kubestow.planners.consolidate.answer import build_request
 from kubestow.solver.options import SolveOptions
 from support.generators.moves import moves_round
 from support.oracle.exhaustive_moves import best_moves

@@ -4,7 +4,7 @@ import random
 from dataclasses import replace
 
 from kubestow.framework.build import build_cluster
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
+from kubestow.solver.baseline import greedy_outcome
 from support.builders.core import cluster, node
 from support.builders.devices import (
     alternative,

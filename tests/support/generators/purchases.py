@@ -19,7 +19,7 @@ from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import PRICE_SCALE, Catalogue
 from kubestow.models.kubernetes.controllers import DaemonSet
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.capacity.provision.trial import ProvisioningProblem, objective
+from kubestow.planners.provision.trial import ProvisioningProblem, objective
 from kubestow.solver.options import SolveOptions
 from support.builders.core import cluster, group, node, pod
 from support.builders.devices import DRIVER, claim, device_class, request

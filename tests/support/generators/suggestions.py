@@ -13,11 +13,11 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.step_costs import StepCosts
-from kubestow.planners.comparison.what_if import with_daemons_and_budgets
-from kubestow.planners.diagnosis.suggest.change_sets import change_set_of
-from kubestow.planners.diagnosis.suggest.question import SuggestQuestion, menu_of, subjects_of
-from kubestow.planners.diagnosis.suggest.step import Menu
-from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
+from kubestow.planners.suggest.change_sets import change_set_of
+from kubestow.planners.suggest.question import SuggestQuestion, menu_of, subjects_of
+from kubestow.planners.suggest.step import Menu
+from kubestow.planners.suggest.suggest_options import SuggestOptions
+from kubestow.planners.what_if.answer import with_daemons_and_budgets
 from kubestow.solver.api import solve_round
 from kubestow.solver.options import SolveOptions
 from support.generators.devices import tiny_mixed

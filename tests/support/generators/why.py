@@ -8,14 +8,14 @@ prove a core *by counting* capacity, which needs no solver.
 import random
 from dataclasses import replace
 
+from kubestow.diagnosis.why.core import CoreSearch
+from kubestow.diagnosis.why.counting import core_by_counting, counting_proof
+from kubestow.diagnosis.why.domains import counting_proof_of_group, domain_counts
+from kubestow.diagnosis.why.placeable import Verdict, placeable
+from kubestow.diagnosis.why.reasons import lifted, reasons_of
+from kubestow.diagnosis.why.subjects import find_subject
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.groups import groups
-from kubestow.planners.diagnosis.why.core import CoreSearch
-from kubestow.planners.diagnosis.why.counting import core_by_counting, counting_proof
-from kubestow.planners.diagnosis.why.domains import counting_proof_of_group, domain_counts
-from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
-from kubestow.planners.diagnosis.why.reasons import lifted, reasons_of
-from kubestow.planners.diagnosis.why.subjects import find_subject
 from kubestow.solver.options import SolveOptions
 from support.generators.devices import tiny_mixed
 from support.generators.group_trees import tiny_trees

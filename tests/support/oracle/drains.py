@@ -14,11 +14,11 @@ from typing import NamedTuple
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.planning.measures.group_rules import nodes_for_member
 from kubestow.framework.rules.movable import movable
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.replacements import with_replacements
 from kubestow.models.moves import MoveOptions
+from kubestow.outcomes.measures.group_rules import nodes_for_member
 
 
 class _Position(NamedTuple):

@@ -15,11 +15,11 @@ docs/rebalance.md using only the framework's state and filters.
 from dataclasses import dataclass
 
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.planning.measures.group_rules import group_violation_messages, nodes_for_member
-from kubestow.framework.planning.moves.ready_replicas import ReadyReplicas
 from kubestow.framework.rules.eviction_budgets import budgets_charged_for
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.daemons import is_daemon, is_mirror
+from kubestow.outcomes.measures.group_rules import group_violation_messages, nodes_for_member
+from kubestow.outcomes.moves.ready_replicas import ReadyReplicas
 
 STAYS, MARKED, AWAY, REPLACED = "stays", "marked", "away", "replaced"
 """The status of a movable pod. AWAY means that it has left and its replacement is pending."""

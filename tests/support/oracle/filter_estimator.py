@@ -4,7 +4,7 @@ import numpy as np
 
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
-from kubestow.planners.capacity.provision.order import ExpansionOption, sorted_for_first_fit
+from kubestow.planners.provision.order import ExpansionOption, sorted_for_first_fit
 from kubestow.simulation.autoscaler import first_fit, waste
 
 

@@ -7,8 +7,8 @@ from collections import Counter, defaultdict
 from itertools import combinations, product
 
 from kubestow.framework.state.moves import Bind, Leave, Mark
-from kubestow.solver.ordering.deferring import apply_with_retries
-from kubestow.solver.plans.objective import evaluate_outcome
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.solver.decoder.deferring import apply_with_retries
 
 HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 POINT, ONE_NODE, ONE_ZONE, NODE_PAIR, ZONE_PAIRS = 2**13, 160 * 2**13, 2**17, 2**14, 2**12

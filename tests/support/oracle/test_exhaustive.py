@@ -15,12 +15,12 @@ from kubestow.framework.rules.budgets import budgets_of
 from kubestow.framework.rules.spread import eligible_nodes, hard_constraints, spread_matches
 from kubestow.framework.state.moves import Bind, Leave, Mark, bound_nodes, pods_leaving
 from kubestow.framework.state.state import State
-from kubestow.solver.plans.apply import apply_moves, device_rejection
-from kubestow.solver.plans.device_allocations import device_errors
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.plans.replay import inadmissible
+from kubestow.outcomes.apply import apply_moves, device_rejection
+from kubestow.outcomes.device_allocations import device_errors
+from kubestow.outcomes.objective import evaluate_outcome
+from kubestow.outcomes.outcome import Outcome
+from kubestow.outcomes.replay import inadmissible
+from kubestow.solver.baseline import greedy_outcome
 from support.assertions.plans import failure_report
 from support.builders.core import manifest
 from support.generators.devices import tiny_devices, tiny_mixed

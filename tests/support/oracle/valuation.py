@@ -1,4 +1,4 @@
-"""Compute a plan's tiers directly from their definitions, as a cross-check of `solver.plans.objective`.
+"""Compute a plan's tiers directly from their definitions, as a cross-check of `outcomes.objective`.
 
 Everything is read from labels, priorities and the parsed constraints, and sets are enumerated, so this is
 slow. A level is a priority that some pending pod has. A pod's guard is the lowest priority that may violate

@@ -6,13 +6,13 @@ from dataclasses import replace
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Stats
-from kubestow.solver.deadline import monotonic
+from kubestow.outcomes.document import build_plan
+from kubestow.outcomes.replay import replay
+from kubestow.runtime.deadline import monotonic
+from kubestow.runtime.work import metering
+from kubestow.solver.baseline import greedy_outcome
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.decomposition.search import search_round
-from kubestow.solver.plans.document import build_plan
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.replay import replay
-from kubestow.solver.work import metering
 from support.assertions.plans import OPTIONS
 
 NEVER_SPLIT = 10**9

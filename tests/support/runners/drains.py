@@ -1,6 +1,6 @@
 """Plan a drain of a snapshot."""
 
-from kubestow.planners.disruption.moves.drain import plan_drain
+from kubestow.planners.drain.drain import plan_drain
 from kubestow.reports.diagnosis.wording import worded
 
 

@@ -3,10 +3,10 @@
 import pytest
 
 from kubestow.encoders.build import build_problem
+from kubestow.runtime.deadline import NEVER
+from kubestow.runtime.work import metering
 from kubestow.solver.arrays.round_model import array_model
-from kubestow.solver.deadline import NEVER
 from kubestow.solver.kernel.compiler import load_kernel
-from kubestow.solver.work import metering
 from support.generators.families import cluster_or_skip
 
 

@@ -1,0 +1,1 @@
+"""Verify the bounds of a plan with exact arithmetic, without the search that found them."""

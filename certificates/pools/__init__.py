@@ -1,0 +1,1 @@
+"""Verify certificates that relax the nodes into pools."""

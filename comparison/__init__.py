@@ -1,0 +1,1 @@
+"""Compare the optimal plan with greedy's, or with another scheduler's."""

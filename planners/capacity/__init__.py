@@ -1,1 +1,0 @@
-"""Capacity planners: provisioning, consolidation and fit."""

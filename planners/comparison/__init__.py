@@ -1,1 +1,0 @@
-"""Compare the optimum with kube-scheduler and other schedulers, across releases and changes."""

@@ -1,1 +1,0 @@
-"""Planners that move running pods: drain and rebalance."""

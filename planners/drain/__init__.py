@@ -1,0 +1,1 @@
+"""`drain`: empty nodes within their PodDisruptionBudgets."""

@@ -1,0 +1,623 @@
+"""The steps of rebalancing's local search: admit pending pods, free nodes, and cancel moves.
+
+They work on a `Placement`, and `local_method` chooses among them. In the cluster, each movable pod has a
+second, pending pod as its *replacement*. In the placement's arrays, the two share one *position*.
+
+A pod's *origin* is its node in the input, and a pod without a node (`OUT`) is *absent*. Its *rank* is 0 if it
+is running, and 1, 2, ... for the priorities of pending pods, highest first. A *cohort* is a set of pods whose
+moves depend on each other, such as a gang.
+
+A node is *in use* if it may hold pods, and then costs its price. To *close* a node is to free it, and to
+*open* it is to put it back in use. The base class `NodeExchange` proposes nodes to close and open.
+
+The *kernel* is the compiled search behind `Placement`. It inserts a pod by overloading a node, and *repairs*
+the overload by relocating other pods. A repair gives up after a number of tries without a gain, its
+*patience*. A step's *effort* is a number from 0 up. Each unit doubles the patience, and the extra moves that
+a repair may spend (`_escalation`).
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from ...models import tiers
+from ...outcomes.packing import tightest_node
+from ...solver.arrays.capacities import capacities_of
+from ...solver.arrays.model import OUT
+from ..packing.node_exchange import Exchange, Layout, NodeExchange
+from ..packing.priced_model import base_model
+from .node_choice import eviction_limits
+from .placement import Placement
+from .starts import try_moving
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ...encoders.mobility import Mobility
+    from ...encoders.problem import Problem
+    from ...framework.definitions.arrays import Bools, Ints
+    from ...runtime.deadline import Deadline
+    from ...solver.kernel.compiler import Kernel
+    from .relaxation import MoveRelaxation
+
+# Repair steps without a gain after which an insertion fails, at effort 0. Each unit of effort doubles them.
+_PATIENCE: Final = 64
+_MAX_EFFORT: Final = 8
+# The effort of the first placement.
+_FIRST_EFFORT: Final = 4
+# The share of the time for the first placement in which it retries the nodes that `_close_most` has reopened.
+_RETRY_SHARE: Final = 0.1
+# How often `_best_start` may ask for nodes to free. It asks again if a cohort cannot leave a suggested node.
+_MAX_STARTS: Final = 4
+# The patience of the repair after a pod returns to its node, at effort 0.
+_RETURN_PATIENCE: Final = 256
+# The chance that returning one pod restores its whole origin: all its pods return, and all others leave.
+_WHOLE_NODE_SHARE: Final = 0.2
+
+
+class _Checkpoint(NamedTuple):
+    """A copy of the placement before a step.
+
+    `breaches` counts the broken constraints between pods.
+    """
+
+    nodes: Ints
+    in_use: Bools
+    costs: tuple[int, ...]
+    n_absent_by_rank: tuple[int, ...]
+    breaches: int
+    n_outages: int
+
+    @property
+    def n_moves(self) -> int:
+        return self.costs[-1]  # the moves are the last tier
+
+
+class _Start(NamedTuple):
+    """A starting point: the nodes in use, and each pod's new node, or `OUT` if it does not move."""
+
+    in_use: Bools
+    targets: Ints
+
+    @property
+    def n_moves(self) -> int:
+        return int((self.targets != OUT).sum())
+
+
+class _Insertion(NamedTuple):
+    """The settings of one try to insert pods: its patience, and how many further pods it may move."""
+
+    patience: int
+    extra_moves: int
+
+
+# `_close_most` tries every pod with these settings, the last two for shares of its remaining time.
+_QUICK: Final = _Insertion(1, extra_moves=0)
+_PATIENT: Final = _Insertion(_PATIENCE // 8, extra_moves=0)
+_PATIENT_SHARE: Final = 0.6
+_MAKING_WAY: Final = _Insertion(_PATIENCE, extra_moves=2)
+_MAKING_WAY_SHARE: Final = 0.7
+# It then reopens a node for so many leftover pods, mostly their own, until that fails many times in a row.
+_PODS_PER_REOPENING: Final = 64
+_OWN_NODE_SHARE: Final = 0.7
+_MAX_REOPENINGS: Final = 16
+_REOPENING_SHARE: Final = 0.2  # of the remaining time, for the patient try after each reopening
+_CLOSING_GRACE: Final = 2.0  # seconds after its deadline in which it still places pods
+
+
+class _EvictionLimits:
+    """The retry limits of Jobs and the quotas, of which moving a pod uses some amount."""
+
+    def __init__(self, mobility: Mobility, position_of: Mapping[int, int]) -> None:
+        maxima, limit_indices, positions, amounts = [], [], [], []
+        for index, (amount_by_pod, maximum) in enumerate(eviction_limits(mobility)):
+            maxima.append(maximum)
+            for pod, amount in amount_by_pod.items():
+                limit_indices.append(index)
+                positions.append(position_of[pod])
+                amounts.append(amount)
+        self._maxima = np.array(maxima)
+        # These three have an entry for each pair of a limit and a pod that it covers.
+        self._limit_indices = np.array(limit_indices, dtype=np.int64)
+        self._positions = np.array(positions, dtype=np.int64)
+        self._amounts = np.array(amounts, dtype=np.int64)
+
+    def allow(self, moved: Bools) -> bool:
+        """Whether the pods at some positions may all move."""
+        used = np.zeros(len(self._maxima), dtype=np.int64)
+        np.add.at(used, self._limit_indices, np.where(moved[self._positions], self._amounts, 0))
+        return bool((used <= self._maxima).all())
+
+
+class MoveLocalSearch(NodeExchange):
+    """A placement, and the steps that improve it. A step that fails leaves it unchanged.
+
+    The kernel does not know the rules of gangs, shared volumes and some devices. Running pods with such rules
+    move only in `start`, through the filters, together with their cohort.
+
+    Attributes
+    ----------
+    names : sequence of str
+        The tiers of `costs`.
+    """
+
+    def __init__(self, problem: Problem, relaxation: MoveRelaxation, kernel: Kernel, seed: int) -> None:
+        assert problem.mobility is not None
+        self._problem = problem
+        self._mobility = problem.mobility
+        self._relaxation = relaxation
+        self.names = relaxation.choice.tier_names
+        self._never_freed = relaxation.choice.always_in_use  # the nodes that cannot be freed
+        prices = relaxation.choice.prices
+        if tiers.PRICE not in self.names:
+            prices = np.ones_like(prices)
+        super().__init__(base_model(problem), prices, seed)
+        placement = Placement(problem, kernel, seed)
+        self.placement = placement
+        # By node; the kernel's own array, so it is changed in place.
+        self._in_use = placement.may_receive_pods
+        # The position of each running pod in the placement's arrays.
+        self.position = {
+            pod: placement.position[replacement]
+            for pod, replacement in self._mobility.replacement_by_pod.items()
+        }
+        self._only_replicas = np.array(
+            sorted(self.position[i] for i in self._mobility.only_replicas), dtype=np.int64
+        )
+        self._outage_weight = len(placement.pods) + 1  # more than all moves
+        self._cohorts = self._find_cohorts()
+        placement.kernel_may_move[[self.position[pod] for cohort in self._cohorts for pod in cohort]] = False
+        self._eviction_limits = _EvictionLimits(self._mobility, self.position)
+        self._n_efforts_drawn = 0
+
+    def _find_cohorts(self) -> list[list[int]]:
+        """Return the running pods that the kernel cannot move, by cohort, the largest first."""
+        placement, cohort_of = self.placement, self._mobility.rules.cohort
+        uncounted = capacities_of(self._problem).uncounted  # classes that the kernel's capacities omit
+        cohorts: dict[int, list[int]] = defaultdict(list)
+        for pod, replacement in self._mobility.replacement_by_pod.items():
+            if replacement in cohort_of or placement.pod_class[self.position[pod]] in uncounted:
+                cohorts[cohort_of.get(replacement, replacement)].append(pod)
+        return sorted(cohorts.values(), key=lambda pods: -sum(placement.size[self.position[i]] for i in pods))
+
+    @property
+    def costs(self) -> tuple[int, ...]:
+        """The value of each tier, negated if it is maximised."""
+        placement = self.placement
+        n_in_use = int(self._in_use.sum())
+        costs = {
+            tiers.PRICE: int(self.prices @ self._in_use),
+            tiers.FREE_NODES: n_in_use - len(self._in_use),
+            "pack": n_in_use,
+            tiers.OUTAGES: self.n_outages,
+            tiers.MOVES: placement.n_moves,
+        }
+        placed = np.bincount(placement.rank[placement.node != OUT], minlength=len(placement.n_absent_by_rank))
+        # `placed` is by rank. Rank 0, the running pods, has no tier.
+        costs.update(zip(placement.scheduled_tiers, (-placed[1:]).tolist(), strict=True))
+        return tuple(costs.get(name, 0) for name in self.names)
+
+    @property
+    def n_outages(self) -> int:
+        """The number of only replicas that have left their node."""
+        placement, pods = self.placement, self._only_replicas
+        return int(np.count_nonzero(placement.node[pods] != placement.origin[pods])) if len(pods) else 0
+
+    def disruption(self, n_outages: int, n_moves: int) -> int:
+        """Combine outages and moves into one number, in which an outage outweighs all moves."""
+        return self._outage_weight * n_outages + n_moves
+
+    # -- starting points --
+
+    def start(self, deadline: Deadline) -> None:
+        """Start from the input: admit the pending pods, and free the nodes that the relaxation suggests."""
+        closing: list[int] = []
+        if not self._never_freed.all():
+            in_use, cohort_targets = self._best_start(deadline.fraction(0.5))
+            placement = self.placement
+            placement.assign_despite_overload(np.where(cohort_targets == OUT, placement.node, cohort_targets))
+            closing = np.flatnonzero(~in_use).tolist()
+        self._place_fitting_pods(deadline.fraction(0.5))
+        self.try_placing_pending(deadline.fraction(0.5) if closing else deadline, _FIRST_EFFORT)
+        if closing and self._close_most(closing, deadline):
+            closing = [node for node in closing if self._in_use[node]]
+            deadline = deadline.fraction(_RETRY_SHARE)
+        self._close_in_batches(closing, deadline)
+
+    def load(self, nodes: Ints, in_use: Bools) -> None:
+        """Continue from a plan, given the node of each pod and the nodes in use."""
+        self.placement.assign_despite_overload(nodes)  # the filters accepted the plan, so trust its nodes
+        self._in_use[:] = in_use
+
+    def _best_start(self, deadline: Deadline) -> _Start:
+        """Choose nodes to free among the relaxation's suggestions, with the moves of the cohorts on them."""
+        blocked: list[int] = []  # suggested nodes that a cohort could not leave
+        starts: list[_Start] = []
+        for _ in range(_MAX_STARTS):
+            suggested = self._relaxation.nodes_to_free(deadline, keep=blocked)
+            start = self._start_without(suggested, deadline)
+            starts.append(start)
+            still_in_use = [node for node in suggested if start.in_use[node]]
+            blocked += still_in_use
+            if not still_in_use or deadline.expired:
+                break
+        # Take the cheapest start, and of those the one with the fewest moves.
+        return min(starts, key=lambda start: (self.prices @ start.in_use, start.n_moves))
+
+    def _start_without(self, nodes: Sequence[int], deadline: Deadline) -> _Start:
+        """Return the start in which the cohorts' pods have left some nodes, as far as they can.
+
+        If some pods of a cohort cannot leave alone, the whole cohort is tried. If that fails too, their nodes
+        stay in use.
+        """
+        problem = self._problem
+        state = problem.state.copy()
+        origins = problem.state.node_of
+        in_use = ~np.isin(np.arange(len(self._never_freed)), nodes)
+        for cohort in self._cohorts:
+            leaving = [pod for pod in cohort if not in_use[origins[pod]]]
+            attempts = [leaving] if leaving == cohort else [leaving, cohort]
+            steps = None
+            for pods in attempts:
+                if steps is None and not deadline.expired:
+                    state, steps = try_moving(problem, state, pods, in_use, tightest_node)
+            if steps is None:
+                in_use[origins[leaving]] = True
+        # `placement.pods` are the replacements, which have a node only if their pod has moved.
+        return _Start(in_use, targets=np.asarray(state.node_of[self.placement.pods], dtype=np.int64))
+
+    def _close_most(self, nodes: Sequence[int], deadline: Deadline) -> bool:
+        """Close some nodes at once, and reopen them one by one for the pods that fit nowhere else.
+
+        The relaxation leaves no spare capacity, so among thousands of pods a few are always left over.
+        Return whether the result is valid and no worse; otherwise nothing changes.
+        """
+        placement, before = self.placement, self._checkpoint()
+        end = deadline.extended_by(_CLOSING_GRACE)  # one pod without a node would undo everything
+        self._in_use[nodes] = False
+        placement.assign(np.where(np.isin(before.nodes, nodes), OUT, before.nodes))
+        for rank, max_absent in enumerate(before.n_absent_by_rank):
+            self._sweep(rank, before, _QUICK, end)
+            share = deadline.fraction(_PATIENT_SHARE)
+            self._sweep(rank, before, _PATIENT, share)
+            # Pods that could stay may have to make way, as in a zone that only some of the others can leave.
+            making_way = share if share.expired else deadline.fraction(_MAKING_WAY_SHARE)
+            while self._sweep(rank, before, _MAKING_WAY, making_way):
+                pass
+            n_failures = 0
+            while placement.n_absent_by_rank[rank] > max_absent and n_failures < _MAX_REOPENINGS:
+                pods = self._displaced_pods(rank, before)
+                opened = self._reopen_for(pods[: 1 + len(pods) // _PODS_PER_REOPENING], before.nodes, nodes)
+                share = deadline.fraction(_REOPENING_SHARE)
+                has_gained = self._sweep(rank, before, _PATIENT, share)
+                if share.expired:  # a looser packing is better than none
+                    has_gained |= self._sweep(rank, before, _QUICK, end)
+                    has_gained = has_gained or self._sweep(rank, before, _PATIENT, end)
+                n_failures = 0 if has_gained else n_failures + 1
+                self._in_use[opened] = np.isin(opened, placement.node)
+        return self._keep_or_restore(before)
+
+    def _displaced_pods(self, rank: int, before: _Checkpoint) -> Ints:
+        """Return the absent pods of a rank that had a node `before`, the largest first."""
+        pods = self._absent_pods(rank)
+        pods = pods[before.nodes[pods] != OUT]
+        return np.asarray(pods[np.argsort(-self.placement.size[pods], kind="stable")])
+
+    def _sweep(self, rank: int, before: _Checkpoint, insertion: _Insertion, deadline: Deadline) -> bool:
+        """Try once to insert each displaced pod of a rank; return whether any entered."""
+        placement, max_absent = self.placement, before.n_absent_by_rank[rank]
+        pods, n_absent = self._displaced_pods(rank, before), placement.n_absent_by_rank[rank]
+        if n_absent <= max_absent or not len(pods):
+            return False
+        nodes = placement.node.copy()
+        patience, extra_moves = insertion
+        placement.insert_each(
+            pods, max_absent=max_absent, patience=patience, extra_moves=extra_moves, deadline=deadline
+        )
+        if extra_moves and not self._within_limits(self._in_use, placement.moved):
+            placement.assign(nodes)
+        return placement.n_absent_by_rank[rank] < n_absent
+
+    def _reopen_for(self, pods: Ints, earlier_nodes: Ints, among: Sequence[int]) -> Ints:
+        """Reopen a node for each pod, and return them: its earlier one, or any that accepts it."""
+        candidates, opened = np.array(among, dtype=np.int64), []
+        for node, cls in zip(earlier_nodes[pods], self.placement.pod_class[pods], strict=True):
+            closed = candidates[~self._in_use[candidates] & self.placement.allowed[cls][candidates]]
+            # Topology spread may send the pod to another zone, so its own node can be useless.
+            takes_own = not self._in_use[node] and (not len(closed) or self.random.random() < _OWN_NODE_SHARE)
+            if takes_own or len(closed):
+                opened.append(node if takes_own else self.random.choice(closed))
+                self._in_use[opened[-1]] = True
+        return np.array(opened, dtype=np.int64)
+
+    def _close_in_batches(self, nodes: Sequence[int], deadline: Deadline) -> None:
+        """Close some nodes at once. If their pods do not all fit elsewhere, try each half of them."""
+        pods = np.bincount(self.placement.node[self.placement.node != OUT], minlength=len(self._never_freed))
+        # The nodes with the fewest pods per price come first.
+        batches = [sorted(nodes, key=lambda node: int(pods[node]) / max(int(self.prices[node]), 1))]
+        while nodes and batches and not deadline.expired:
+            batch = batches.pop()
+            if not self._exchange(batch, [], _FIRST_EFFORT, deadline.fraction(0.6)) and len(batch) > 1:
+                half = len(batch) // 2
+                batches += [batch[half:], batch[:half]]
+
+    # -- pending pods --
+
+    def _place_fitting_pods(self, deadline: Deadline) -> None:
+        """Place the pending pods that need no move, the small ones first, in one step for each rank."""
+        placement = self.placement
+        for rank in range(1, len(placement.n_absent_by_rank)):
+            if len(pods := self._absent_pods(rank)):
+                before, pods = self._checkpoint(), pods[np.argsort(placement.size[pods], kind="stable")]
+                placement.insert_each(
+                    pods, max_absent=0, patience=_PATIENCE // 8, extra_moves=0, deadline=deadline
+                )
+                self._keep_or_restore(before)
+
+    def try_placing_pending(self, deadline: Deadline, effort: int | None = None) -> None:
+        """Try once to place each absent pending pod, the small ones first."""
+        placement = self.placement
+        if effort is None:
+            effort = self._next_effort()
+        for rank in range(1, len(placement.n_absent_by_rank)):
+            for insertion in _escalation(effort):
+                absent = self._absent_pods(rank)
+                failed: set[int] = set()  # classes of equivalent pods, which are not tried again
+                # Random factors on the sizes vary the order from one call to the next.
+                noise = self.random.uniform(1, 1.5, len(self.model.class_size))[placement.pod_class[absent]]
+                for position in absent[np.argsort(placement.size[absent] * noise, kind="stable")].tolist():
+                    if deadline.expired:
+                        return
+                    if placement.node[position] != OUT or placement.pod_class[position] in failed:
+                        continue
+                    if not self._try_inserting(position, rank, insertion, deadline):
+                        failed.add(placement.pod_class[position])
+
+    @property
+    def has_pods_to_place(self) -> bool:
+        """Whether a pod that the kernel may place is absent."""
+        return bool(((self.placement.node == OUT) & self.placement.kernel_may_move).any())
+
+    def _try_inserting(self, position: int, rank: int, insertion: _Insertion, deadline: Deadline) -> bool:
+        """Insert a pending pod; return whether fewer pods of its rank are absent afterwards."""
+        placement = self.placement
+        before = self._checkpoint()
+        self._in_use[:] = True  # placing a pod matters more than freeing a node, so it may go anywhere
+        spare_moves = self._mobility.max_moves - placement.n_moves
+        placement.insert(
+            np.array([position]),
+            max_absent=0,
+            patience=insertion.patience,
+            extra_moves=min(insertion.extra_moves, spare_moves),
+            deadline=deadline,
+        )
+        # Close the nodes again, except those that now hold a pod.
+        self._in_use[:] = before.in_use
+        self._in_use[placement.node[placement.node != OUT]] = True
+        is_kept = self._keep_or_restore(before)
+        return is_kept and placement.n_absent_by_rank[rank] != before.n_absent_by_rank[rank]
+
+    # -- nodes --
+
+    @property
+    def node_costs(self) -> tuple[int, int]:
+        """The price of the nodes in use, and the `disruption`. Without prices, each node costs 1."""
+        return int(self.prices @ self._in_use), self.disruption(self.n_outages, self.placement.n_moves)
+
+    def layout(self) -> Layout:
+        """Describe the placement to `NodeExchange`."""
+        placement = self.placement
+        nodes = np.flatnonzero(self._in_use)
+        is_placed = placement.node != OUT
+        closable = ~self._never_freed
+        closable[placement.node[is_placed & ~placement.kernel_may_move]] = False
+        return Layout(
+            nodes=nodes,
+            closable=closable[nodes],
+            pod_class=placement.pod_class[is_placed],
+            pod_position=np.searchsorted(nodes, placement.node[is_placed]),
+            max_openable=np.where(self._in_use, 0, 1),  # each closed node can be opened once
+            tie_costs=self._tie_costs(),
+        )
+
+    def _tie_costs(self) -> Ints:
+        """Return the cost of using each node, which decides between sets of nodes of equal price.
+
+        The cost is minus the `disruption` that using the node saves. Without outages, a node in use costs -3
+        if 3 movable pods are still on it as in the input, and a closed node if 3 could return to it.
+        """
+        placement = self.placement
+        is_running = (placement.origin != OUT) & placement.kernel_may_move
+        is_on_origin = ~placement.moved
+        could_return_if_opened = ~self._in_use[placement.origin]
+        is_saved = is_running & (is_on_origin | could_return_if_opened)
+        saved_replicas = self._only_replicas[is_saved[self._only_replicas]]
+        tie_costs = -np.bincount(placement.origin[is_saved], minlength=len(self._in_use))
+        np.subtract.at(tie_costs, placement.origin[saved_replicas], self._outage_weight)
+        if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):
+            # At equal price, one more free node is then worth any disruption.
+            tie_costs += self.disruption(len(self._only_replicas) + 1, 0)
+        return tie_costs
+
+    def permits(self, layout: Layout, exchange: Exchange) -> bool:
+        """Whether the limits allow the nodes after an exchange, and the moves off all closed nodes."""
+        placement = self.placement
+        in_use = self._in_use.copy()
+        in_use[layout.nodes[exchange.closing]] = False
+        in_use[exchange.opening] = True
+        must_move = (placement.origin != OUT) & ~in_use[placement.origin]
+        return self._within_limits(in_use, must_move)
+
+    def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
+        """Apply an exchange; keep the result and return True if it is no worse."""
+        closing = layout.nodes[exchange.closing].tolist()
+        return self._exchange(closing, exchange.opening, max(failures, self._next_effort()), deadline)
+
+    def switch_nodes(self, usage_by_node: Mapping[int, float], deadline: Deadline) -> bool:
+        """Try a solution of the relaxation; return whether it is no worse.
+
+        `usage_by_node` has the nodes that may be freed: 0 to close one, and any other value to use it.
+        """
+        closing = [node for node, usage in usage_by_node.items() if usage == 0 and self._in_use[node]]
+        opening = [node for node, usage in usage_by_node.items() if usage != 0 and not self._in_use[node]]
+        return self._exchange(closing, opening, max(_FIRST_EFFORT, self._next_effort()), deadline)
+
+    def _exchange(self, closing: list[int], opening: list[int], effort: int, deadline: Deadline) -> bool:
+        """Empty the `closing` nodes and return pods to the `opening` ones; keep that if it is no worse."""
+        placement = self.placement
+        before = self._checkpoint()
+        self._in_use[closing] = False
+        self._in_use[opening] = True
+        nodes = np.where(np.isin(before.nodes, closing), OUT, before.nodes)
+        returning = np.isin(placement.origin, opening) & placement.kernel_may_move
+        placement.assign(np.where(returning, placement.origin, nodes))
+        self._reinsert(before, effort, deadline)
+        return self._keep_or_restore(before)
+
+    # -- moves --
+
+    def try_returning_pods(self, deadline: Deadline) -> int:
+        """Try once to put each moved pod, and each cohort, back on its origin if that is in use.
+
+        Return the number of such pods outside cohorts, whether or not they returned.
+        """
+        placement = self.placement
+        effort = self._next_effort()
+        moved = np.flatnonzero(placement.moved & self._in_use[placement.origin] & placement.kernel_may_move)
+        pod_sets = [[position] for position in self.random.permutation(moved).tolist()]
+        pod_sets += ([self.position[pod] for pod in cohort] for cohort in self._cohorts)
+        for pods in pod_sets:
+            if deadline.expired:
+                break
+            origins = placement.origin[pods]
+            if (placement.node[pods] == origins).all() or not self._in_use[origins].all():
+                continue
+            with self._keeping_only_replicas(pods):
+                self._try_returning(pods, effort, deadline)
+        return len(moved)
+
+    @contextmanager
+    def _keeping_only_replicas(self, returning: list[int]) -> Iterator[None]:
+        """Keep the kernel from moving only replicas that are on their origin, or `returning` to it."""
+        placement, pods = self.placement, self._only_replicas
+        if len(pods):
+            is_at_home = (placement.node[pods] == placement.origin[pods]) | np.isin(pods, returning)
+            pods = pods[is_at_home & placement.kernel_may_move[pods]]
+        placement.kernel_may_move[pods] = False
+        try:
+            yield
+        finally:
+            placement.kernel_may_move[pods] = True
+
+    def _try_returning(self, positions: list[int], effort: int, deadline: Deadline) -> None:
+        """Put some pods back on their origins, and repair the overload; keep that if it is no worse."""
+        placement = self.placement
+        origins = placement.origin[positions]
+        before = self._checkpoint()
+        nodes = before.nodes.copy()
+        if len(positions) == 1 and self.random.random() < _WHOLE_NODE_SHARE:
+            # Restore the pod's whole node: the pods that came to it leave, and all of its own return.
+            (origin,) = origins
+            belongs_there = placement.origin == origin
+            moved_there = (nodes == origin) & ~belongs_there
+            nodes[moved_there & placement.kernel_may_move] = OUT
+            nodes[belongs_there & placement.kernel_may_move] = origin
+        nodes[positions] = origins
+        placement.assign(nodes)
+        max_moves = self._mobility.max_moves if self.n_outages < before.n_outages else before.n_moves
+        saved_moves = min(max_moves - placement.n_moves, before.n_moves - placement.n_moves + (4 << effort))
+        # First try a quick repair that adds no move, and then a longer one that may spend the saved moves.
+        is_repaired = placement.repair(_RETURN_PATIENCE, extra_moves=0)
+        if not is_repaired:
+            is_repaired = placement.repair(_RETURN_PATIENCE << effort, extra_moves=saved_moves)
+        if is_repaired:
+            self._reinsert(before, effort, deadline)
+            self._keep_or_restore(before)
+        else:
+            placement.assign(before.nodes)
+
+    # -- steps --
+
+    def _next_effort(self) -> int:
+        """Return the next of 0, 1, 0, 2, 0, 1, 0, 3, ..., which gives each effort the same total time."""
+        self._n_efforts_drawn += 1
+        trailing_zeros = (self._n_efforts_drawn & -self._n_efforts_drawn).bit_length() - 1
+        return min(trailing_zeros, _MAX_EFFORT)
+
+    def _absent_pods(self, rank: int) -> Ints:
+        placement = self.placement
+        return np.flatnonzero((placement.node == OUT) & (placement.rank == rank) & placement.kernel_may_move)
+
+    def _reinsert(self, before: _Checkpoint, effort: int, deadline: Deadline) -> None:
+        """Insert absent pods, the large ones first, until as many of each rank are placed as `before`.
+
+        The placement may end with more moves than `before` only with cheaper nodes or fewer outages.
+        """
+        placement = self.placement
+        is_cheaper = self.prices @ self._in_use < self.prices @ before.in_use
+        max_moves = (
+            self._mobility.max_moves if is_cheaper or self.n_outages < before.n_outages else before.n_moves
+        )
+        insertions = list(_escalation(effort))
+        for rank, n_absent_before in enumerate(before.n_absent_by_rank):
+            n_failures = 0  # in a row; each leads to a more thorough insertion
+            while (n_absent := placement.n_absent_by_rank[rank]) > n_absent_before:
+                pods = self._absent_pods(rank)
+                spare_moves = max_moves - placement.n_moves
+                if n_failures == len(insertions) or spare_moves < 0 or not len(pods) or deadline.expired:
+                    return
+                # Pods that had a node before the step come first, and among those the largest.
+                pods = pods[np.lexsort((-placement.size[pods], before.nodes[pods] == OUT))]
+                patience, extra_moves = insertions[n_failures]
+                # With extra moves, stop after one pod: the next may fit without any.
+                max_absent = n_absent - 1 if extra_moves else n_absent_before
+                placement.insert(
+                    pods,
+                    max_absent=max_absent,
+                    patience=patience,
+                    extra_moves=min(extra_moves, spare_moves),
+                    deadline=deadline,
+                )
+                has_placed_a_pod = placement.n_absent_by_rank[rank] < n_absent
+                n_failures = 0 if has_placed_a_pod else n_failures + 1
+
+    def _checkpoint(self) -> _Checkpoint:
+        placement = self.placement
+        nodes, in_use = placement.node.copy(), self._in_use.copy()
+        return _Checkpoint(
+            nodes, in_use, self.costs, placement.n_absent_by_rank, placement.breaches, self.n_outages
+        )
+
+    def _keep_or_restore(self, before: _Checkpoint) -> bool:
+        """Keep the placement if it is valid and no worse than a checkpoint; otherwise restore that."""
+        placement = self.placement
+        # Rank 0 has the running pods, which must all have a node.
+        is_valid = not placement.n_absent_by_rank[0] and placement.breaches <= before.breaches
+        if is_valid and self.costs <= before.costs and self._within_limits(self._in_use, placement.moved):
+            return True
+        self._in_use[:] = before.in_use
+        placement.assign(before.nodes)
+        return False
+
+    def _within_limits(self, in_use: Bools, moved: Bools) -> bool:
+        """Whether the limits on moves, on the sizes of node groups, and of Jobs and quotas all hold."""
+        return (
+            int(moved.sum()) <= self._mobility.max_moves
+            and all(
+                (~in_use[list(nodes)]).sum() <= max_freed
+                for nodes, max_freed in self._mobility.max_emptied_by_group
+            )
+            and self._eviction_limits.allow(moved)
+        )
+
+
+def _escalation(effort: int) -> Iterator[_Insertion]:
+    """Yield ever more thorough insertions."""
+    yield _Insertion(_PATIENCE // 8, extra_moves=0)
+    yield _Insertion(_PATIENCE << effort, extra_moves=0)
+    for step in range(effort + 1):
+        yield _Insertion(_PATIENCE << step, extra_moves=2 << step)

@@ -1,0 +1,1 @@
+"""`what-if`: solve a round after each of some changes."""

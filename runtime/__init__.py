@@ -1,0 +1,1 @@
+"""What every long run needs: clocks and deadlines, interrupts, progress, memory and output files."""

@@ -1,1 +1,0 @@
-"""Turn a solution into a sequence of steps in which every binding passes the filters."""
