@@ -45,7 +45,7 @@ _ROLES: Final = {
         "nodeName=node nodeSelector=labels schedulerName=scheduler priorityClassName=priority "
         "overhead=amounts restartPolicy=enum runtimeClassName=name"
     ),
-    "Queueing": "victimClass=drop preempts=drop held=drop status=drop",
+    "Queueing": "victimClass=drop preempts=drop contested=drop held=drop status=drop",
     "Container": "name=name image=pod_image restartPolicy=enum",
     "ContainerPort": "hostIP=ip name=drop",
     "ContainerResourceClaim": "name=name request=request",

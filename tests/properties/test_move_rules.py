@@ -9,13 +9,19 @@ import kubestow
 pytestmark = pytest.mark.parametrize("seed", range(few_or_all(15, 300)))
 
 
-def test_rebalance_frees_the_most_nodes_with_the_fewest_moves(seed):
+def test_rebalance_frees_the_most_nodes_with_the_fewest_outages_and_moves(seed):
     snapshot = rules_round(seed)
     # The pod `vip` is nominated to node 2, which therefore stays in use.
     nominated = {2} if snapshot.pods[-1].name == "vip" else set()
-    used, moves = min((len(nodes | nominated), len(moved)) for nodes, moved in EndStates(snapshot))
+    states = EndStates(snapshot)
+    used, outages, moves = min(
+        (len(nodes | nominated), sum(map(states.is_only_replica, moved)), len(moved))
+        for nodes, moved in states
+    )
     answer = kubestow.rebalance(snapshot, "free-nodes", workers=1).answer.optimal
-    assert ([tier.value for tier in answer.tiers], answer.proven) == ([3 - used, moves], True)
+    values = {tier.name: tier.value for tier in answer.tiers}
+    assert (answer.tiers[0].value, values.get("outages", 0), values["moves"]) == (3 - used, outages, moves)
+    assert answer.proven
 
 
 def test_drain_is_possible_exactly_if_an_order_exists(seed):

@@ -224,7 +224,7 @@ OVERSIZED = [
 )
 def test_expand_refuses_more_pods_than_limit(objects, location):
     with pytest.raises(
-        InputError, match=f"^objects: {location}: would bring --expand to .* pods; the limit is"
+        InputError, match=f"^objects: {location}: would bring the created pods to .*; the limit is"
     ):
         snapshot_of(objects, expand=True)
     assert snapshot_of(objects).pods == ()

@@ -68,7 +68,7 @@ def causes(result):
     ],
 )
 def test_purchase_is_conditional_if_daemon_pods_take_more_than_requests(load, objects, expected):
-    result = ks.provision(load(pod("a", {}), pod("b", {}), *objects), CATALOGUE)
+    result = ks.provision(load(pod("a", {}), pod("b", {}), *objects, expand=False), CATALOGUE)
     assert causes(result) == ([f"not modelled: {expected} on new nodes"] if expected else [])
 
 
@@ -85,8 +85,8 @@ ANSWERS = {
 @pytest.mark.parametrize("fields", [DEVICE, VOLUME], ids=["device", "volume"])
 def test_answer_is_conditional_until_claims_are_created(load, command, fields):
     objects = pod("a", fields), claim_template()
-    assert CLAIMS_NOT_CREATED in causes(ANSWERS[command](load(*objects)))
-    assert CLAIMS_NOT_CREATED not in causes(ANSWERS[command](load(*objects, expand=True)))
+    assert CLAIMS_NOT_CREATED in causes(ANSWERS[command](load(*objects, expand=False)))
+    assert CLAIMS_NOT_CREATED not in causes(ANSWERS[command](load(*objects)))
 
 
 def test_claim_that_a_quota_rejects_is_no_condition(load):

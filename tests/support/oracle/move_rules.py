@@ -102,6 +102,11 @@ class EndStates:
             if position != AWAY and (having is None or getattr(item.spec, having))
         ]
 
+    def is_only_replica(self, item):
+        """Whether a pod is the only ready one of its workload. A Job serves nothing, so it has none."""
+        ready = [each for each in self.pods if each.status.phase == "Running" and not _belongs_to_job(each)]
+        return [each for each in ready if each.metadata.controller == item.metadata.controller] == [item]
+
     def below_quorum(self, positions):
         """Whether fewer members of the gang are on a node than its minCount."""
         min_count = self.snapshot.pod_groups[0].spec.scheduling_policy.gang.min_count

@@ -8,7 +8,6 @@ from support.generators.why import OPTIONS, round_with_queried_pod
 from support.oracle.placing import best_tiers
 from support.sweeps import few_or_all
 
-from kubestow.diagnosis.why.reasons.base import Subject
 from kubestow.framework.build import build_cluster
 from kubestow.solver.api import solve
 
@@ -72,7 +71,3 @@ def test_queried_gang_starts_whole():
 
 def test_ordinary_round_has_no_asked_tier():
     assert "asked" not in [tier.name for tier in solve(cluster(node("n"), P), OPTIONS).tiers]
-
-
-def test_subject_keeps_earlier_name_of_representatives() -> None:
-    assert Subject.kinds is Subject.representatives

@@ -136,7 +136,9 @@ def test_drain_without_time_has_only_something_to_check():
 
 def test_interrupted_search_for_fixes_keeps_the_verdict(monkeypatch):
     monkeypatch.setattr(Attempt, "after", raising(KeyboardInterrupt))
-    answer = drain(*PINNED).answer
+    with pytest.raises(KeyboardInterrupt) as raised:
+        drain(*PINNED)
+    answer = raised.value.result.answer
     assert (answer.verdict, answer.fixes, answer.stats.interrupted) == ("impossible", None, True)
 
 
