@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..comparison.compare import regressions
-from ..instances.parsing.files import read_file
+from ..instances.stored_results import read_result, upgrade
 from ..models.errors import KubestowError
 from ..models.plan import Comparison, Plan
-from ..reports.files.document import read_document, validated
+from ..reports.files.document import validated
 
 if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
@@ -69,7 +69,7 @@ def read_comparison(file: str) -> Comparison:
     InputError
         If the file is not such a document.
     """
-    return validated(file, "compare", Comparison, read_document(*read_file(file, "one comparison")))
+    return validated(file, "compare", Comparison, read_result(file, "a comparison")[1])
 
 
 def regressions_since(earlier: object, current: Comparison) -> list[str]:
@@ -78,7 +78,7 @@ def regressions_since(earlier: object, current: Comparison) -> list[str]:
     if isinstance(earlier, str | Path):
         name, earlier = str(earlier), read_comparison(str(earlier))
     elif isinstance(earlier, Mapping):
-        earlier = validated("earlier", "compare", Comparison, earlier)
+        earlier = validated("earlier", "compare", Comparison, upgrade("earlier", earlier))
     if not isinstance(earlier, Comparison):
         raise KubestowError("earlier: must be a result of compare, its document, or a file of it")
     if problem := mismatch(earlier, current.optimal.instance, current.optimal.weight_by):

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ..framework.build import build_cluster
-from ..instances.parsing.documents import load_document
+from ..instances import stored_results
 from ..instances.parsing.files import read_file
 from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 def read_result(path: str) -> Document | ChangeAnswer:
     """Read the JSON or YAML output of a command."""
-    return read_document(*load_document(path, EXPECTED_DOCUMENT, "one document"))
+    return read_document(*stored_results.read_result(path, EXPECTED_DOCUMENT))
 
 
 class Report:
@@ -67,7 +67,7 @@ class Report:
             self._solved = None if snapshot is None else _replay_plans(result, snapshot, watch)
             expected = "an answer of explain --why -o json"
             self._why_headlines = read_whys(
-                [load_document(why, expected, "one document") for why in whys], result
+                [stored_results.read_result(why, expected) for why in whys], result
             )
         elif isinstance(result, Simulated) and log is not None:
             self._timelines = timelines(result, *read_file(log, "one log"))

@@ -338,7 +338,7 @@ def _solve_arguments(suite: Suite, instance: SuiteInstance) -> list[str]:
     """
     effort = {"time-limit": suite.time_limit, "workers": 1, "seed": suite.seed, "prefer": suite.prefer}
     rules = {"kube-version": instance.kube_version.value, "feature-gates": instance.gates}
-    if suite.rights != "full":  # earlier releases lack the flag
+    if suite.rights != "full":
         rules["rights"] = suite.rights
     if suite.disruption != "greedy":
         rules["disruption"] = suite.disruption

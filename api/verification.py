@@ -9,15 +9,14 @@ from datetime import datetime
 from os import PathLike
 from typing import TYPE_CHECKING, Any
 
-from ..instances.parsing.files import read_file
+from ..instances import stored_results
 from ..instances.sources import sources_named
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE, differing_rules, has_tier, recorded_extensions, registered
 from ..models.moves import NEW_PODS_RUN
-from ..models.plan_model import LoadOptions, check_version
+from ..models.plan_model import LoadOptions
 from ..planners.check.answers import Finding
 from ..planners.check.documents import check_document, instance_of
-from ..reports.files.document import read_document
 from .clusters import QUOTAS_IGNORED, Instance, cluster_from, load
 from .notes import dict_with_notes, recorded_conditions
 from .operations import operation
@@ -32,14 +31,7 @@ if TYPE_CHECKING:
 
 def read_result(path: str, hint: str) -> tuple[dict[str, Any], str | None]:
     """Return a saved result and the instance that it names. `hint` ends the error for other files."""
-    file, content = read_file(path, "one document")
-    try:
-        document = read_document(file, content)
-    except InputError as error:
-        raise InputError(file, "", "", f"{error.message}; {hint}") from None
-    if {"apiVersion", "kind"} <= document.keys():
-        raise InputError(file, "", "", f"is a Kubernetes object, not a kubestow result; {hint}")
-    check_version(file, document)
+    _, document = stored_results.read_result(path, "a kubestow result", hint)
     return document, instance_of(document)
 
 
@@ -87,10 +79,11 @@ def check(
     document = result.to_dict() if isinstance(result, Result) else result
     if not isinstance(document, Mapping | str | PathLike):
         raise KubestowError(f"result: is a {type(result).__name__}; pass a whole result, a mapping or a file")
-    if not isinstance(document, Mapping):
+    if isinstance(document, Mapping):
+        document = stored_results.upgrade(name, document)
+    else:
         name = str(document)
         document, _ = read_result(name, "pass the result first, then its input")
-    check_version(name, document)
     origin, inherited = ORIGINS.get(result, (None, ())) if isinstance(result, Result) else (None, ())
     instance = instance or origin or instance_of(document)
     if instance is None:

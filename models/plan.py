@@ -81,7 +81,7 @@ class Nomination(SparseModel):
     """A pod that cannot be bound yet.
 
     `victims` are evicted for this pod. If it has none, `waits_for` names other pods' victims that must leave
-    first, or nominated pods that must be bound first. Greedy's plans, and those up to 0.6.0, lack that field.
+    first, or nominated pods that must be bound first. The field is optional.
     """
 
     omitted_if_none = ("waits_for",)
@@ -321,13 +321,13 @@ class GreedyVariant(PlanModel):
 class Plan(DocumentModel):
     """The result of one scheduling round (docs/output.md).
 
-    `objects` has the data needed to apply the plan. Plans of earlier releases lack it, or `exposure`.
+    `objects` has the data needed to apply the plan. A stored plan may lack it, or `exposure`.
     `limits` is omitted if evictions were unlimited. Only a comparison's plans have `unmet_soft_constraints`.
     `pending_causes` groups the unscheduled pods of `solve`, and of greedy in `compare`, by root cause. Their
     optimal plan has `without_violations` if it violates a PodDisruptionBudget, and `extra_rights`; if those
     could not be counted in time, it has `extra_rights_unknown` instead. That of `solve` has its `losses`.
     The plans of `solve` and `compare` list the running gangs that they break in `broken_gangs`.
-    A plan with victims has `immediate_bindings`: they are valid before any victim leaves. Old plans may not.
+    A plan with victims has `immediate_bindings` if they are valid before any victim leaves.
     A plan that is a run of greedy with other settings, ties or order names that `greedy_variant`.
     kube-scheduler can put none of the plan's pods on the `open_nodes` while the plan is applied.
     Greedy's plan names the `other_systems`, such as Kueue, that decide on its pods in the real cluster.

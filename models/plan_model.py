@@ -3,15 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from enum import StrEnum
 from typing import Annotated, Any, ClassVar, Final
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, SerializerFunctionWrapHandler, model_serializer
+from pydantic import (
+    BaseModel,
+    BeforeValidator,
+    ConfigDict,
+    Field,
+    SerializerFunctionWrapHandler,
+    model_serializer,
+)
 from pydantic.alias_generators import to_camel
+from pydantic.json_schema import SkipJsonSchema
 
 from .errors import InputError
 
 FORMAT_VERSION: Final = 1
 """Increases when a field is removed or changes its meaning, not when one is added."""
+
+
+class FormerRule(StrEnum):
+    """A definition by which a stored result may have been made. `instances/stored_results.py` sets them."""
+
+    PACK_COUNTS_ALL_PODS = "packCountsAllPods"
+    RUNNING_BY_POD_PRIORITY = "runningByPodPriority"
+    CLASSES_BY_ALL_LABELS = "classesByAllLabels"
+    CORE_OMITS_PREEMPTION_POLICY = "coreOmitsPreemptionPolicy"
 
 
 def supported_version(version: object) -> int:
@@ -85,6 +103,7 @@ class DocumentModel(PlanModel):
     conditions: tuple[VerdictCondition, ...] = ()
     extensions: tuple[str, ...] = ()
     load_options: LoadOptions | None = None
+    former_rules: SkipJsonSchema[tuple[FormerRule, ...]] = Field(default=(), exclude=True, repr=False)
 
     @model_serializer(mode="wrap")
     def _omit_empty(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:

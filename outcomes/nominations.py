@@ -1,6 +1,6 @@
 """Find the placements that need an eviction, and each victim's preemptor.
 
-These are the nominations of a given plan, and of an optimal plan up to 0.6.0. See `roles` for later ones.
+These are the nominations of a plan without `immediate_bindings`. See `roles` for the others.
 """
 
 from __future__ import annotations

@@ -284,7 +284,7 @@ def _list_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> 
         yield "exposure does not match the steps"
     violating = {e.pod for e in plan.evictions if e.violates}
     touched = objects_of(cluster, plan.steps, outcome.moves, violating, outcome.allocations, end)
-    if plan.objects and not (plan.objects.held_gangs or plan.immediate_bindings):  # as up to 0.6.0
+    if plan.objects and not (plan.objects.held_gangs or plan.immediate_bindings):  # it promises none
         touched = touched.model_copy(update={"held_gangs": ()})
     if plan.objects not in (None, touched):
         yield "objects do not match the steps"

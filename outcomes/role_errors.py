@@ -28,9 +28,8 @@ def role_errors(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str]
     if plan.immediate_bindings:
         for error in (*binding_errors(cluster, plan, outcome), *_wait_errors(cluster, plan, outcome)):
             yield f"{mismatch}: {error}"
-    elif (
-        plan.stats.admissible and plan.scheduler == "optimal"
-    ):  # releases up to 0.6.0 nominated only the pods that need an eviction
+    elif plan.stats.admissible and plan.scheduler == "optimal":
+        # Only the pods that need an eviction are nominated.
         derived = derive_nominations(cluster, State.initial(cluster), outcome.moves, outcome.allocations)
         if nominated != derived.nominations.keys():
             yield mismatch

@@ -30,7 +30,7 @@ _ROWS: Final[tuple[tuple[str, Callable[[Mapping[str, Any]], Any]], ...]] = (
     ("hints that returned Queue", lambda run: run["hints"]["queue"]),
 )
 _WAIT_ROWS: Final = ("time to schedule, p50", "time to schedule, p99")
-"""Shown only for the documents of earlier releases, which have no statistics of jobs."""
+"""Shown only for documents without statistics of jobs."""
 
 
 def _seconds(value: float | None) -> str:

@@ -252,7 +252,7 @@ def _study_document(study: StudyFile) -> dict[str, Any]:
 def uses_release_detection(path: str | Path) -> bool:
     """Whether a variant without `kubeVersion` takes the Kubernetes release from each instance.
 
-    In folders that were begun before kubestow 0.2, it uses the default release instead.
+    In a folder without `detectsRelease`, it uses the default release instead.
     """
     stored = _manifest(Path(path)) if Path(path).is_dir() else None
     return stored is None or bool(stored.get("detectsRelease"))

@@ -295,7 +295,7 @@ def _run(
     # An unset release is detected from the input, so its id must differ from that of the default release.
     if "kube_version" not in variant.model_fields_set:
         definition["variant"]["kube_version"] = None
-    if variant.weight_by != "pods":  # The default is omitted, so that the ids of earlier releases stay valid.
+    if variant.weight_by != "pods":  # The default is omitted, so that stored run ids stay valid.
         definition["weightBy"] = variant.weight_by
     if variant.disruption != "any":
         definition["disruption"] = "greedy"

@@ -54,7 +54,7 @@ def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, An
 
 
 def counts_by_single_keys(subject: Subject, core: Sequence[Reason]) -> list[dict[str, Any]]:
-    """Return rows for each required key on its own, as answers up to 0.5 have them."""
+    """Return rows for each required key on its own, which `check` accepts as an equally valid count."""
     return [row for key in sorted(_keys_in_core(subject, core)) for row in _counts(subject, core, [key])]
 
 

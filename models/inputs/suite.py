@@ -248,11 +248,11 @@ class KnownInstance:
     tiers : mapping
         Scheduler (greedy, optimal) -> its tiers, the most important first.
     plans : mapping
-        By scheduler, except for the optimal one. Records of earlier releases have none.
+        By scheduler, except for the optimal one. A record may have none.
     skipped : mapping
         By scheduler, why it was skipped.
     parts : InputParts or None
-        Only rounds from files have them, and no record of an earlier release.
+        Only rounds from files have them, and a record may lack them.
     """
 
     input: str
@@ -269,9 +269,9 @@ class KnownInstance:
         return self.parts.objects == round_.parts.objects and self.parts.profile != round_.parts.profile
 
     def allows_skip(self, scheduler: str) -> bool:
-        """Whether a scheduler was recorded as skipped. Earlier releases only omitted its results."""
-        is_earlier = all(tier.name not in PREFERENCE_TIERS for tier in self.tiers["greedy"])
-        return scheduler not in self.tiers and (scheduler in self.skipped or is_earlier)
+        """Whether a scheduler was recorded as skipped. A record without preference tiers only omits it."""
+        omits_skips = all(tier.name not in PREFERENCE_TIERS for tier in self.tiers["greedy"])
+        return scheduler not in self.tiers and (scheduler in self.skipped or omits_skips)
 
 
 def violates_bound(sense: Sense, value: float, bound: float) -> bool:

@@ -38,7 +38,7 @@ class FlavorQuota(CustomPart):
 
 
 class FlavorReference(CustomPart):
-    """A flavor of a queue. Snapshots of release 0.2 and earlier lack `resources`."""
+    """A flavor of a queue. A stored snapshot may lack `resources`."""
 
     name: str
     resources: tuple[FlavorQuota, ...] = ()

@@ -83,7 +83,7 @@ class Execution(PlanModel):
     emptied : tuple of str
         Nodes that are cordoned first, and end empty and cordoned.
     outages : tuple of str or None
-        Workloads that have no ready replica at some step; None in answers of earlier releases.
+        Workloads that have no ready replica at some step; None if not recorded.
     stopped : tuple of InvolvedPod
         Pods that stop with their drained node and get no replacement, such as Longhorn's instance managers.
         They are evicted last, once their operator allows it.
@@ -95,8 +95,8 @@ class Execution(PlanModel):
     related : dict
         For each controller, the controllers whose pods must be bound in the planned order with its pods.
     blocked : tuple of BlockedBinding or None
-        The bindings that wait for evictions; unrelated to `InvolvedPod.blocked`. None in answers of earlier
-        releases: every binding then waits for its whole batch.
+        The bindings that wait for evictions; unrelated to `InvolvedPod.blocked`. If None, every
+        binding waits for its whole batch.
     """
 
     needs_steering: bool
@@ -120,7 +120,7 @@ class MoveAnswer(DocumentModel):
     """An answer that moves running pods. `execution` is omitted if there is nothing to apply.
 
     `omitted_steps` are the optional steps for which the time limit left no time. `move_options` decided
-    which pods could move; answers of earlier releases lack them.
+    which pods could move; a stored answer may lack them.
     """
 
     execution: Execution | None = None

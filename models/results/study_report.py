@@ -77,7 +77,7 @@ class GreedyShare(_OfFamily):
     failed : int
         Failed or invalid runs, which are included in `behind`.
     inadmissible : int
-        Instances excluded from n. Always 0; earlier releases excluded inadmissible outcomes.
+        Instances excluded from n. Always 0.
     lowest, highest : float or None
         The optimal share if none, or all, of the unknown instances are optimal.
     unproven : int

@@ -338,7 +338,7 @@ class MoveOperations:
 
     def _blockers_of(self, binding: MoveStep, evicted: set[InvolvedPod]) -> set[InvolvedPod]:
         """Return the evicted pods that must be gone before a binding; all, if the answer does not say."""
-        if self._execution.blocked is None:  # an answer of an earlier release
+        if self._execution.blocked is None:
             return evicted
         keys = self._blockers[binding.bind or "", binding.node or ""]
         return {self._by_name[key] for key in keys if key in self._by_name} & evicted

@@ -7,10 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 
-from ...instances.parsing.documents import load_document
+from ...instances.stored_results import read_result
 from ...models.errors import InputError
 from ...models.plan import Plan
-from ...models.plan_model import check_version
 from ...models.validation.creation.names import label_name_error, subdomain_error
 from .deferred import deferred_pods
 from .shell import node_facts
@@ -31,11 +30,7 @@ NO_UIDS = (
 
 def read_answer(path: str) -> tuple[str, dict[str, Any]]:
     """Return the name and document of a JSON or YAML file, optionally gzipped; `-` is standard input."""
-    file, document = load_document(path, _EXPECTED)
-    check_version(file, document)
-    if not isinstance(document, dict):
-        raise InputError(file, "", "", f"is not {_EXPECTED}")
-    return file, document
+    return read_result(path, _EXPECTED)
 
 
 def plan_in(file: str, document: dict[str, Any], scheduler: str | None, *, bypass_pdbs: bool = False) -> Plan:
@@ -98,7 +93,7 @@ def refuse(file: str, plan: Plan, *, bypass_pdbs: bool = False) -> None:
         problem = "the plan wastes an eviction, evicts a pod that it binds, or evicts part of a group"
         raise InputError(file, "", "stats.admissible", f"is false: {problem}")
     if plan.objects is None:
-        outdated = "is missing: an earlier release wrote the plan, without uids; solve the round again"
+        outdated = "is missing, so the plan has no uids; solve the round again"
         raise InputError(file, "", "objects", outdated)
     for field, kind, key in _undescribed_objects(plan, plan.objects):
         raise InputError(file, f"{kind} {key}", field, "is not among the objects of the plan")

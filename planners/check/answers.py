@@ -30,6 +30,7 @@ from ...framework.build import build_cluster
 from ...framework.state.state import State
 from ...models.errors import KubestowError
 from ...models.plan import Plan, Stats, Step
+from ...models.plan_model import FormerRule
 from ...outcomes.default_limits import with_fixed_limits
 from ...outcomes.device_allocations import allocation_documents, chosen_devices
 from ...outcomes.nominations import derive_nominations
@@ -108,11 +109,14 @@ def _check_evidence(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator
         yield Finding("time ran out before an answer was proven", None, "nothing is claimed")
         return
     findings = list(_check_cores(snapshot, query, subject, document))
-    # Version 0.2 split pods into classes by all their labels. The classes determine which member of a group a
-    # rule is named after, and how domains are counted, so retry with those classes.
-    legacy_subject = replace(subject, by_all_labels=True)
-    if _any_fails(findings) and len(legacy_subject.representatives) > len(subject.representatives):
-        retried = list(_check_cores(snapshot, query, legacy_subject, document))
+    # Classes determine which member of a group a rule is named after, and how domains are counted.
+    by_all_labels = replace(subject, by_all_labels=True)
+    if (
+        FormerRule.CLASSES_BY_ALL_LABELS in document.get("formerRules", ())
+        and _any_fails(findings)
+        and len(by_all_labels.representatives) > len(subject.representatives)
+    ):
+        retried = list(_check_cores(snapshot, query, by_all_labels, document))
         # A check stops at the first rule that it cannot find. If both attempts fail, the one with more
         # findings got further, and is more likely to have used the right classes.
         got_further = len(retried) > len(findings)
@@ -201,10 +205,13 @@ def _check_core_blocks(
     """Check that the core keeps the pods pending once the `others`, all rules outside it, are lifted."""
     relaxed = lifted(query, others)
     findings = list(_check_impossibility(snapshot, relaxed, subject, core, document))
-    # In version 0.2, no policy let a pod wait for a terminating pod of equal or higher priority. Its
-    # cores therefore omit the preemptionPolicy, so retry with that rule added.
     policies = [reason for reason in others if reason.kind == "preemptionPolicy"]
-    if _any_fails(findings) and policies and any(reason.kind == "terminating" for reason in core):
+    if (
+        FormerRule.CORE_OMITS_PREEMPTION_POLICY in document.get("formerRules", ())
+        and _any_fails(findings)
+        and policies
+        and any(reason.kind == "terminating" for reason in core)
+    ):
         relaxed = lifted(query, (reason for reason in others if reason not in policies))
         extended = {**document, "core": [*document["core"], {"kind": "preemptionPolicy", "facts": {}}]}
         retried = list(_check_impossibility(snapshot, relaxed, subject, [*core, *policies], extended))

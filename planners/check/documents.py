@@ -17,6 +17,7 @@ from ...models.errors import KubestowError
 from ...models.eviction_limits import EvictionLimits
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.plan import Comparison, Limits, Plan
+from ...models.plan_model import FormerRule
 from ...models.results.provision import Provision
 from ...outcomes.measures.running_pods import running_pods
 from ..moves.move_answers import move_answer
@@ -147,9 +148,9 @@ def check_comparison(snapshot: Snapshot, comparison: Comparison) -> list[Finding
     ]
     if comparison.running:
         inputs = build_cluster(snapshot), comparison.optimal, comparison.greedy, comparison.equal_rights
-        running = running_pods(*inputs, by_job=False)  # as in results up to 0.5
-        if running != comparison.running:
-            running = running_pods(*inputs)
+        running = running_pods(*inputs)
+        if running != comparison.running and FormerRule.RUNNING_BY_POD_PRIORITY in comparison.former_rules:
+            running = running_pods(*inputs, by_job=False)
         findings.append(
             _check_equal("the counts of running pods match the plans", comparison.running, running)
         )

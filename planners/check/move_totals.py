@@ -11,6 +11,7 @@ import numpy as np
 
 from ...framework.state.state import State
 from ...models import tiers
+from ...models.plan_model import FormerRule
 from ...outcomes.apply import new_allocations
 from ...outcomes.measures.preferences import PREFERENCE_VALUES, occupied_nodes, occupying_pods
 from ...outcomes.measures.replicas import doubled_replicas
@@ -158,9 +159,8 @@ def check_rebalance_totals(
         if value is None:
             yield Finding(claim, None, "the answer does not record what it is counted from")
         else:
-            # Earlier releases, which state no `proof`, counted the nodes of DaemonSet pods in `pack`.
-            is_old = tier.name == "pack" and not any(each.proof for each in answer.optimal.tiers)
+            may_differ = tier.name == "pack" and FormerRule.PACK_COUNTS_ALL_PODS in answer.former_rules
             is_of_steps = tier.name == tiers.MOVES or tiers.kind_of(tier.name) == "scheduled"
             yield compared(
-                claim, tier.value, value, input_changed=is_old or (input_changed and not is_of_steps)
+                claim, tier.value, value, input_changed=may_differ or (input_changed and not is_of_steps)
             )

@@ -27,6 +27,7 @@ from ...framework.state.state import State
 from ...models import tiers
 from ...models.certificate import NODE_RELAXATIONS, VERIFIABLE_RELAXATIONS
 from ...models.other_systems import without_reservations
+from ...models.plan_model import FormerRule
 from ...outcomes.default_limits import exceeded_default_limit, greedy_harm, may_do_harm
 from ...outcomes.device_allocations import chosen_devices
 from ...outcomes.measures.preferences import nodes_in_use
@@ -61,8 +62,9 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     try:
         replay(cluster, plan, prefer)
     except ReplayFailure as error:
-        if prefer == "pack" and (rest := _without_old_pack_tier(cluster, plan)):
-            detail = "it counts nodes that run only DaemonSet or terminating pods, as releases up to 0.3 did"
+        may_count_all_pods = prefer == "pack" and FormerRule.PACK_COUNTS_ALL_PODS in plan.former_rules
+        if may_count_all_pods and (rest := _without_pack_of_all_pods(cluster, plan)):
+            detail = "it counts nodes that run only DaemonSet or terminating pods; solve again to check it"
             return [*check_plan(snapshot, rest), Finding("the tier pack", None, detail)]
         claim = _refuted_claim(cluster, plan, prefer)
         # A plan's lists and values follow from its steps and the input, so either may be at fault.
@@ -75,15 +77,15 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
         *_check_inadmissible(cluster, plan),
         *_check_default_limits(cluster, plan),
         *_check_rights(cluster, plan),
-        *_check_earlier_bindings(cluster, plan),
+        *_check_waiting_bindings(cluster, plan),
         *_unchecked_objects(plan),
         *_check_bounds(cluster, plan, prefer),
         _unchecked_fields(plan),
     ]
 
 
-def _without_old_pack_tier(cluster: Cluster, plan: Plan) -> Plan | None:
-    """Return a plan without its last tier, if that has the value of an earlier definition of `pack`."""
+def _without_pack_of_all_pods(cluster: Cluster, plan: Plan) -> Plan | None:
+    """Return a plan without its last tier, if that counts the nodes with any pod."""
     with suppress(ReplayFailure):
         end = replay_moves(cluster, moves_of(cluster, plan), chosen_devices(cluster, plan)).end
         if plan.tiers[-1].value == (end.pod_count > 0).sum() != nodes_in_use(cluster, end, {}):
@@ -172,12 +174,12 @@ def _check_rights(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
         yield Finding("kube-scheduler could make these preemptions", holds, detail)
 
 
-def _check_earlier_bindings(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
-    """Warn if a plan of a release up to 0.6.0 lists bindings that have to wait."""
+def _check_waiting_bindings(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
+    """Warn if a plan without `immediate_bindings` lists bindings that have to wait."""
     if plan.scheduler == "optimal" and plan.nominations and not plan.immediate_bindings:
         outcome = outcome_of(plan, moves_of(cluster, plan), chosen_devices(cluster, plan))
         if error := next(binding_errors(cluster, plan, outcome), ""):
-            detail = f"not promised by releases up to 0.6.0, so follow the steps: {error}"
+            detail = f"the plan does not promise that, so follow the steps: {error}"
             yield Finding("the bindings can be made before any eviction", None, detail)
 
 
@@ -234,7 +236,7 @@ def _check_certificate(
 ) -> Finding:
     """Verify a certificate, given the tiers `above`. There is no `verifier` if no tier can be certified.
 
-    An earlier version of the format may omit some victims. The finding then states that condition.
+    Some relaxations omit victims. The finding then states that condition.
     """
     if verifier is None:
         return Finding(

@@ -151,7 +151,7 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
 
 def _advice(answer: Drain) -> Iterator[str]:
     """Yield the fixes, or say why there are none."""
-    if "fixes" not in answer.model_fields_set:  # none was sought, as in an answer of an earlier release
+    if "fixes" not in answer.model_fields_set:  # none was sought
         return
     if answer.fixes:
         yield from drain_fix_lines(answer.fixes)

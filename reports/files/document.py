@@ -1,10 +1,9 @@
-"""Write and read result documents in JSON and YAML."""
+"""Write result documents in JSON and YAML, and validate those that were read."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
 import orjson
-import yaml
 from pydantic import BaseModel, ValidationError
 
 from ...models.errors import InputError
@@ -26,37 +25,6 @@ def as_yaml(document: Mapping[str, Any] | Sequence[Any]) -> str:
     """Return a document as one YAML document of a stream."""
     json_value = orjson.loads(as_json(document, compact=True))
     return "---\n" + yaml_text(json_value, allow_unicode=True, width=110)
-
-
-def read_document(file: str, data: bytes) -> dict[str, Any]:
-    """Read a document that an earlier command wrote, in JSON or YAML.
-
-    Raises
-    ------
-    InputError
-        If the data is not a single JSON or YAML object.
-    """
-    try:
-        document = _parse(data)
-    except orjson.JSONDecodeError as error:
-        raise InputError(file, "", "", f"is not JSON: {error}") from None
-    except (yaml.YAMLError, UnicodeDecodeError) as error:
-        reason = getattr(error, "problem", None) or str(error).partition("\n")[0]
-        raise InputError(file, "", "", f"is neither JSON nor YAML: {reason}") from None
-    if not isinstance(document, dict):
-        raise InputError(
-            file, "", "", "must be a single object, as written by `kubestow solve -o json` or `-o yaml`"
-        )
-    return document
-
-
-def _parse(data: bytes) -> Any:
-    if data.lstrip()[:1] in (b"{", b"["):
-        return orjson.loads(data)
-    try:
-        return yaml.load(data, Loader=yaml.CSafeLoader)
-    except (ValueError, KeyError, AttributeError):  # PyYAML raises these for a value such as 2024-13-45
-        raise yaml.YAMLError("a value is not a valid date, number or Boolean; put it in quotes") from None
 
 
 def validated(name: str, command: str, model: type[_Model], document: object) -> _Model:

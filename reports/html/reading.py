@@ -9,7 +9,7 @@ from pydantic import BaseModel, Field
 
 from ...models.errors import InputError
 from ...models.plan import Comparison, Plan, Upgrade
-from ...models.plan_model import PlanModel, check_version
+from ...models.plan_model import PlanModel
 from ...models.results.consolidation import Consolidation
 from ...models.results.documents import SimulatedRun, SimulationSummary
 from ...models.results.drain import Drain
@@ -135,7 +135,6 @@ def read_document(name: str, raw: Any) -> Document | ChangeAnswer:
     InputError
         If it is not a supported result.
     """
-    check_version(name, raw)
     if isinstance(raw, dict) and "answer" in raw:
         raise InputError(name, "", "", WHY_OUTPUT_ERROR)
     identifying_fields = [field for field in _KINDS if isinstance(raw, dict) and field in raw]

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InputError, KubestowError
 from ...models.plan import Limits
-from ...models.plan_model import check_version
 from ...planners.check.shapes import require_answer
 from ..diagnosis.why import headline
 
@@ -31,7 +30,6 @@ def read_whys(documents: Iterable[tuple[str, Any]], rounds: Rounds) -> dict[str,
     """
     headlines: dict[str, str] = {}
     for name, document in documents:
-        check_version(name, document)
         if not isinstance(document, dict) or "answer" not in document:
             raise InputError(name, "", "answer", "is missing; expected `explain --why -o json`")
         try:

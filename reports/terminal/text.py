@@ -69,7 +69,7 @@ class Proved(Protocol):
 
     @property
     def proof(self) -> str | None:
-        """Its kind of proof, which a document of an earlier release lacks."""
+        """Its kind of proof, if the document records one."""
 
     @property
     def checked(self) -> bool | None:

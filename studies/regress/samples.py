@@ -48,7 +48,7 @@ class Sample(NamedTuple):
         return tuple(-tier.value if tier.sense == "max" else tier.value for tier in self.tiers)
 
     def comparable_with(self, recorded: Sample) -> Sample:
-        """Drop the last tiers that a record of an earlier release lacks, so that it keeps its verdict."""
+        """Drop the last tiers that a record lacks, so that it keeps its verdict."""
         names = {tier.name for tier in recorded.tiers}
         kept = [not names or tier.name in names or tier.name not in SUITE_TIERS for tier in self.tiers]
         plan = self.plan and replace(self.plan, runs=tuple((*compress(r, kept),) for r in self.plan.runs))

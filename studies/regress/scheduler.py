@@ -68,7 +68,7 @@ def as_recorded(
 ) -> ExternalScheduler:
     """Return a scheduler whose pods are renamed as in a round's record.
 
-    Earlier releases gave the pods that name no profile of a binary to its default profile, or else its first.
+    If it records no renaming, pods that name no profile of a binary go to the default one, or else the first.
     """
     if not scheduler.is_binary or recorded is None or scheduler.name not in recorded.tiers:
         return scheduler

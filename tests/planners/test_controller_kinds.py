@@ -28,7 +28,6 @@ from kubestow.models.kubernetes.workload_kinds import (
     WorkloadKindSpec,
 )
 from kubestow.models.lifecycle.owners import Owners, workloads_in
-from kubestow.planners.check.plans import check_plan
 from kubestow.solver.api import solve_round
 from kubestow.solver.options import SolveOptions
 
@@ -227,14 +226,19 @@ def test_pack_and_free_nodes_agree_on_empty_nodes(owner, terminating):
         assert [(tier.value, tier.proven) for tier in tiers] == [(1, True), (1, True)]
 
 
-@pytest.mark.parametrize("value, is_refuted", [(1, False), (2, False), (3, True)])
-def test_check_accepts_a_stored_pack_tier_that_counts_daemons(value, is_refuted):
+@pytest.mark.parametrize(
+    "value, states_proofs, is_refuted",
+    [(1, False, False), (2, False, False), (2, True, True), (3, False, True)],
+)
+def test_check_accepts_a_pack_tier_that_counts_daemons_only_without_proofs(value, states_proofs, is_refuted):
     snapshot = cluster(*NODES, pod("daemon", "a", "DaemonSet/d"), pod("old", "b"), pod("new"))
     plan = solve_round(snapshot, SolveOptions(prefer="pack", workers=1)).plan
     assert plan.placed() == {"shop/new": "b"}
-    stored = plan.tiers[-1].model_copy(update={"value": value, "bound": value})
-    findings = check_plan(snapshot, plan.model_copy(update={"tiers": (*plan.tiers[:-1], stored)}))
-    assert any(finding.holds is False for finding in findings) == is_refuted
+    stored = plan.model_dump(mode="json", by_alias=True)
+    stored["tiers"][-1] |= {"value": value, "bound": value}
+    if not states_proofs:
+        stored["tiers"] = [tier | {"proof": None} for tier in stored["tiers"]]
+    assert ks.check(stored, snapshot).holds != is_refuted
 
 
 @each_scalable_row

@@ -120,7 +120,7 @@ class Subject:
     leaves : tuple of Group
         The leaf groups of a composite group.
     by_all_labels : bool
-        Whether labels that no selector reads separate classes too, as in answers that version 0.2 stored.
+        Whether labels that no selector reads separate classes too (`FormerRule.CLASSES_BY_ALL_LABELS`).
     """
 
     cluster: Cluster

@@ -80,7 +80,7 @@ REFUSED = [
     ),
     pytest.param(
         set_field(["objects"], None),
-        "objects: is missing: an earlier release wrote the plan, without uids; solve the round again",
+        "objects: is missing, so the plan has no uids; solve the round again",
         id="a plan of an earlier release",
     ),
     pytest.param(

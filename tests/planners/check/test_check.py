@@ -417,9 +417,9 @@ def test_exit_code_reports_verdict(change, code):
 @pytest.mark.parametrize(
     "text, line",
     [
-        ("{", "is not JSON"),
-        ("[]", "must be a single object"),
-        ("a: [", "is neither JSON nor YAML"),
+        ('{"a"', "is not JSON"),
+        ("[]", "is not a kubestow result"),
+        ("a: [", "is not YAML"),
         ('{"optimal": "x"}', "error: -: not valid output of `kubestow solve`"),
         ('{"answer": "placed", "subject": 5}', "placed.subject: Input should be"),
     ],
@@ -442,7 +442,7 @@ def test_document_without_instance_is_one_line_error(text):
     [
         pytest.param({}, ["guard-service", "plan.json"], "'guard-service' does not exist", id="an instance"),
         pytest.param(
-            {"r.yaml": "kind: Node\n---\nkind: Pod\n"}, ["r.yaml", "plan.json"], "is neither", id="a round"
+            {"r.yaml": "kind: Node\n---\nkind: Pod\n"}, ["r.yaml", "plan.json"], "must hold one", id="a round"
         ),
         pytest.param(
             {"r.yaml": "apiVersion: v1\nkind: List\nitems: []\n"},
