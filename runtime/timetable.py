@@ -1,4 +1,4 @@
-"""Keep a run's time limit: skip optional steps that do not fit, and say if the limit is too short."""
+"""Keep a run's time limit: end optional steps at their deadline, and say if the limit is too short."""
 
 from __future__ import annotations
 
@@ -77,6 +77,7 @@ class Timetable:
         self.end = Deadline(self.start + time_limit)
         self.indexing_seconds = 0.0
         self._is_timed, self._outer_limit = is_timed and not is_metering(), outer_limit or time_limit
+        self._grace_seconds = _QUICK_SECONDS
         self._omitted: dict[str, None] = {}
         self._stage_seconds: defaultdict[str, float] = defaultdict(float)
         self._output_seconds = self._full_output_seconds = 0.0
@@ -142,22 +143,23 @@ class Timetable:
 
     # -- optional steps --
 
-    def if_time(self, purpose: str, step: Callable[[], T], seconds: float, deadline: Deadline) -> T | None:
-        """Run an optional step that takes about some seconds; None if it does not end before a deadline."""
-        if is_quick(seconds):
+    def optional(self, purpose: str, step: Callable[[], T], deadline: Deadline | None = None) -> T | None:
+        """Run a step, and abort it at a deadline (`before_output` by default); None if it is aborted.
+
+        All steps together may overrun by a short grace period, so that small answers are always complete.
+        """
+        if is_metering():
             return step()
-        if seconds <= deadline.remaining:
-            with suppress(OutOfTime), deadline.enforced():
-                return step()
+        on_time = max(deadline or self.before_output, Deadline.after(0))
+        end = on_time.extended_by(self._grace_seconds) if on_time.remaining < _QUICK_SECONDS else on_time
+        try:
+            with suppress(OutOfTime), end.enforced():
+                if not end.expired:
+                    return step()
+        finally:
+            self._grace_seconds = max(self._grace_seconds + min(on_time.remaining, 0.0), 0.0)
         self.omit(purpose)
         return None
-
-    def has_time(self, purpose: str, seconds: float) -> bool:
-        """Whether an optional step of about some seconds, which cannot be aborted, ends before the output."""
-        fits = is_quick(seconds) or seconds <= self.before_output.remaining
-        if not fits:
-            self.omit(purpose)
-        return fits
 
     def omit(self, purpose: str) -> None:
         """Record that there was no time for something, given as the words after "to"."""

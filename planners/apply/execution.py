@@ -29,7 +29,7 @@ from ...outcomes.node_conditions import hazards_without_steering
 from ...runtime.checkpoints import with_checkpoints
 from ...runtime.deadline import NEVER, Deadline, OutOfTime
 from ...runtime.memory import collection_paused
-from ...runtime.timetable import at_least_quick, is_quick, pass_seconds
+from ...runtime.timetable import at_least_quick
 from ...solver.cycle_loops import prepare_cycles
 from ...solver.spare_core import SpareCoreTask, is_worth_forking
 from ..moves.move_answers import emptied_nodes, move_cluster_for_steps, with_later_uncordons, with_purchases
@@ -96,10 +96,8 @@ def execution_in_time(
         deadline = at_least_quick(deadline)
     prepare_cycles(planned.cluster, n_bindings)
     forked = is_worth_forking(options, n_bindings)
-    indexing_seconds = pass_seconds(timetable.indexing_seconds, 0)
-    may_index = is_quick(indexing_seconds) or indexing_seconds <= deadline.remaining
     with collection_paused():
-        return build_execution(answer, snapshot, planned, deadline, forked=forked, may_index=may_index)
+        return build_execution(answer, snapshot, planned, deadline, forked=forked)
 
 
 def _refusal_of(answer: Drain | Rebalance | Consolidation) -> str | None:
@@ -137,28 +135,29 @@ def build_execution(
     deadline: Deadline = NEVER,
     *,
     forked: bool = False,
-    may_index: bool = True,
 ) -> Execution | None:
     """Collect what a script needs to apply an answer; return None if the answer changes nothing.
 
     Replacements with safe targets must be indexed again to tell what kube-scheduler would do with them.
-    Without `may_index`, all pods are steered instead.
+    If that does not end by the deadline, all pods are steered instead.
     """
     steps = answer.steps if isinstance(answer, Drain) else answer.optimal.steps
     emptied = emptied_nodes(answer)
     if not steps and not emptied:
         return None
     existing = {node.name for node in snapshot.nodes}
-    if (
-        planned is not None
-        and not (planned.has_safe_targets and may_index)
-        and _has_same_pods(planned, with_later_uncordons(snapshot, steps))
-    ):
+
+    def indexed() -> tuple[Snapshot, MoveCluster]:
+        bought = with_purchases(snapshot, answer) if isinstance(answer, Consolidation) else snapshot
+        return bought, move_cluster_for_steps(bought, steps, drain=isinstance(answer, Drain), like=planned)
+
+    if planned is not None and _has_same_pods(planned, with_later_uncordons(snapshot, steps)):
         move_cluster = planned
+        if planned.has_safe_targets and not deadline.expired:
+            with suppress(OutOfTime), deadline.enforced():
+                snapshot, move_cluster = indexed()
     else:
-        if isinstance(answer, Consolidation):
-            snapshot = with_purchases(snapshot, answer)
-        move_cluster = move_cluster_for_steps(snapshot, steps, drain=isinstance(answer, Drain), like=planned)
+        snapshot, move_cluster = indexed()
     cluster, can_simulate = move_cluster.cluster, not move_cluster.has_safe_targets
     # `emptied` nodes stay cordoned in the end. Those of a rolling drain are `maintained` instead.
     maintained = {step.uncordon for step in steps if step.uncordon}

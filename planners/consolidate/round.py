@@ -16,8 +16,6 @@ import numpy as np
 from ...encoders.build import build_problem
 from ...framework.dra.index import claim_keys
 from ...framework.state.moves import Bind, Deallocate
-from ...runtime.deadline import OutOfTime
-from ...runtime.greedy_pace import GreedyPace
 from ...runtime.memory import bulk_allocation
 from ...solver.baseline import greedy_outcome
 from ..rebalance.round import MoveRequest, MoveRound, move_round
@@ -154,19 +152,10 @@ class PurchaseRound:
         with bulk_allocation():
             return build_problem(self.move_round.cluster, self._listener, self.move_round.mobility)
 
-    def greedy_moves(self, deadline: Deadline, extended: Deadline | None = None) -> tuple[Move, ...]:
-        """Return the bindings that kube-scheduler makes for the pending pods, or raise `OutOfTime`.
-
-        It continues after `deadline` as long as its pace shows that it will end before `extended`.
-        """
-        latest = max(deadline, extended or deadline)
-
-        def check_pace(expected_end: float) -> None:
-            if expected_end > latest.at and deadline.expired:
-                raise OutOfTime
-
+    def greedy_moves(self, deadline: Deadline) -> tuple[Move, ...]:
+        """Return the bindings that kube-scheduler makes for the pending pods, or raise `OutOfTime`."""
         if self._greedy_moves is None:
-            listener = GreedyPace(latest.enforcing(self._listener), check_pace)
+            listener = deadline.enforcing(self._listener)
             outcome, _ = greedy_outcome(self.move_round.input_cluster, listener=listener)
             self._greedy_moves = tuple(outcome.moves) if outcome.admissible else ()
         return self._greedy_moves

@@ -211,10 +211,10 @@ class ConsolidationState(BuyingState):
             outcome = Outcome() if start is None else start.outcome
             if not outcome.moves:
                 with suppress(OutOfTime):
-                    deadline = at_least_quick(search.state.deadline.fraction(_GREEDY_SHARE))
                     # Without any plan so far, kube-scheduler's may be the only one that there is time for.
-                    extended = None if self.best.outcome.moves else search.state.deadline
-                    outcome, _ = outcome_of(problem, round_.greedy_moves(deadline, extended))
+                    share = _GREEDY_SHARE if self.best.outcome.moves else 1
+                    deadline = at_least_quick(search.state.deadline.fraction(share))
+                    outcome, _ = outcome_of(problem, round_.greedy_moves(deadline))
             search.state.offer_final_state(targets or {}, unused)
             search.run([outcome])
         self._searches += 1

@@ -94,19 +94,17 @@ def plan_drain(
         once_open = None
         obstacles, interrupted = drain_search.obstacles, drain_search.interrupted
         # If only exhausted PDBs are in the way, also report the verdict once each allows one disruption.
-        if (
-            not interrupted
-            and obstacles
-            and all(each.kind == "budget" for each in obstacles)
-            and timetable.has_time("plan the drain with open PDBs", drain_search.expected_seconds)
-        ):
+        if not interrupted and obstacles and all(each.kind == "budget" for each in obstacles):
             opened = with_disruptions_allowed({each.budget for each in obstacles}, 1, snapshot)
-            with Interruption():
-                answer = plan_drain(
-                    opened, nodes, wanted, drain_search.solver.remaining_options, progress, watch=watch
+            options = drain_search.solver.remaining_options
+            with Interruption() as interruption:
+                replanned = timetable.optional(
+                    "plan the drain with open PDBs",
+                    lambda: plan_drain(opened, nodes, wanted, options, progress, watch=watch),
                 )
-                once_open = None if answer.stats.interrupted else answer.verdict
-            drain_search.interrupted = once_open is None
+                drain_search.interrupted = replanned is not None and replanned.stats.interrupted
+                once_open = None if replanned is None or replanned.stats.interrupted else replanned.verdict
+            drain_search.interrupted |= interruption.occurred
         with drain_search.replaying():
             timetable.end_search()
             watch(FINISHING_PHASE)

@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING, Final
 
 from ...models.results.rebalance import APPLYING_PREFERENCES
 from ...runtime.deadline import peek_clock
-from ...runtime.greedy_pace import GreedyPace
 from ...runtime.interruption import SPENT_SHARE, Interruption
 from ...runtime.interrupts import run_to_the_end
 from ...runtime.timetable import UNFINISHED, at_least_quick, pass_seconds, preference_seconds
@@ -48,8 +47,6 @@ if TYPE_CHECKING:
     BaselineRun = tuple[DrainBaseline, Sequence[Change] | None]
     """The baseline's result, and its steps if it has finished."""
 
-# The first stages meet each class of pods for the first time, so their pace says little.
-_MIN_SHARE_DRAINED: Final = 0.3
 # From this many moves, the baseline and the replay get a process.
 _MIN_FORKED_PODS: Final = 5_000
 
@@ -71,8 +68,6 @@ class DrainSearch:
         A valid order, if one was found.
     obstacles : tuple
         The proof that no order exists, if one was found.
-    expected_seconds : float
-        The time in which a drain of this size has its first order, including indexing.
     """
 
     def __init__(
@@ -87,10 +82,9 @@ class DrainSearch:
         self.task, self._snapshot, self._timetable, self._watch = task, snapshot, timetable, watch
         indexing_seconds = timetable.indexing_seconds = timetable.elapsed
         share = len(task.pods) / max(len(snapshot.pods), 1)
-        seconds = self._pass_seconds = pass_seconds(indexing_seconds, share)
+        seconds = pass_seconds(indexing_seconds, share)
         self._forks = is_worth_forking(options, len(task.pods)) and len(task.pods) >= _MIN_FORKED_PODS
         self._greedy_seconds = seconds  # until `_first_order` has measured it
-        self.expected_seconds = indexing_seconds + self._order_seconds
         timetable.expect(first_plan_seconds=self._order_seconds, output_seconds=seconds)
         self.solver = DrainSolver(options, timetable.before_output, progress)
         self.interrupted = self.timed_out = False
@@ -173,9 +167,9 @@ class DrainSearch:
             # A workload has an outage while none of its replicas is ready.
             replicas = self.task.move_cluster.rules.allowances.replicas
             self.changes = replicas.with_fewest_outages(self.changes, self._reorder)
-            if self._timetable.has_time(APPLYING_PREFERENCES, self._pass_seconds):
-                seconds = preference_seconds(self._timetable.time_limit)
-                self.changes = with_preferred_targets(self.task, self.changes, seconds)
+            seconds = preference_seconds(self._timetable.time_limit)
+            retarget = partial(with_preferred_targets, self.task, self.changes, seconds)
+            self.changes = self._timetable.optional(APPLYING_PREFERENCES, retarget) or self.changes
 
     def _reorder(self) -> Sequence[Change] | None:
         """Search for an order that keeps a ready replica of each workload in `replicas.protected`.
@@ -183,15 +177,16 @@ class DrainSearch:
         `with_fewest_outages` sets that attribute before each call, and the move rules read it, so the same
         search finds another order. Only a first, quick call may start after the deadline.
         """
-        task = self.task
         if self._has_reordered and self.solver.deadline.expired:
             return None
-        if not self._timetable.has_time("look for an order with fewer outages", self._order_seconds):
-            return None
         self._has_reordered = True
-        changes = NodeEmptier(task, self.solver, self._watch).run()
-        if changes is None and len(task.pods) <= MAX_EXHAUSTIVE_PODS:
-            changes, _ = search_all_orders(task)
+        deadline = self.solver.deadline.reserving(self._replay_seconds)
+        return self._timetable.optional("look for an order with fewer outages", self._another_order, deadline)
+
+    def _another_order(self) -> Sequence[Change] | None:
+        changes = NodeEmptier(self.task, self.solver, self._watch).run()
+        if changes is None and len(self.task.pods) <= MAX_EXHAUSTIVE_PODS:
+            changes, _ = search_all_orders(self.task)
         return self._completed(changes)
 
     def _move_companions(self) -> None:
@@ -216,14 +211,9 @@ class DrainSearch:
                 self.accept(order)
 
     def _first_order(self) -> Sequence[Change] | None:
-        """Search greedily, and revise the warning about the time limit by the pace of that."""
-
-        def expect_end_at(end: float) -> None:
-            self._timetable.warn_unless_time_for(end - peek_clock() + self._replay_seconds)
-
+        """Search greedily, and measure the time of that."""
         start = peek_clock()
-        pace = GreedyPace(self._watch, expect_end_at, _MIN_SHARE_DRAINED)
-        changes = NodeEmptier(self.task, self.solver, pace).run()
+        changes = NodeEmptier(self.task, self.solver, self._watch).run()
         self._greedy_seconds = peek_clock() - start
         return changes
 

@@ -34,7 +34,6 @@ from ...outcomes.assumptions import of_fit
 from ...outcomes.measures.group_preferences import fitting_copies
 from ...outcomes.node_conditions import target_conditions
 from ...runtime.deadline import monotonic, peek_clock
-from ...runtime.greedy_pace import GreedyPace
 from ...runtime.progress import ignore_progress
 from ...runtime.timetable import Timetable, is_quick
 from ...solver.api import solve_both_rounds
@@ -375,13 +374,9 @@ def _placed_by_greedy(
     start: float,
 ) -> int:
     """Count the copies that greedy places. Warn if there is no time to do that again in the solved round."""
-
-    def expect_end_at(end: float) -> None:
-        timetable.warn_unless_time_for(end - peek_clock() + end - start)
-
     require_supported(cluster)
-    outcome, _ = greedy_outcome(cluster, listener=GreedyPace(listener, expect_end_at))
-    expect_end_at(peek_clock())
+    outcome, _ = greedy_outcome(cluster, listener=listener)
+    timetable.warn_unless_time_for(peek_clock() - start)
     return _copies((cluster.pods[i].key for i in outcome.placed), round_)
 
 

@@ -18,7 +18,7 @@ from ...models.results.provision import (
 from ...outcomes.assumptions import assumption_about, purchase_assumptions
 from ...runtime.memory import collection_paused
 from ...runtime.progress import FINISHING_PHASE, ignore_progress
-from ...runtime.timetable import Timetable, pass_seconds
+from ...runtime.timetable import Timetable
 from ...solver.options import SolveOptions
 from ..packing.certificate_prover import with_certificates
 from ..packing.certificate_veto import TRIAL_SECONDS, Proposal
@@ -149,10 +149,9 @@ def _document(
     repairs = tuple(node_repairs(snapshot, in_need)) if in_need else ()
     refusals = None
     if not result.interrupted and not provisioning.pending.keys() <= placed.keys():
-        refusals = timetable.if_time(
+        refusals = timetable.optional(
             "say why further nodes would not help",
             lambda: tuple(offer_rejections(provisioning, best, max_price)),
-            pass_seconds(timetable.indexing_seconds, 0),
             timetable.end,
         )
     unsteered = None

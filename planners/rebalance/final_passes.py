@@ -1,6 +1,6 @@
 """Leave time after a search for moves, and improve its plan without changing the tiers if time remains.
 
-The steps after the search grow with the round as indexing does, so they are estimated in multiples of that.
+The time left after the search grows with that of indexing. Each pass starts, and is aborted at its deadline.
 """
 
 from __future__ import annotations
@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 # The search leaves at least the first share of the limit, and time for the passes only within the second.
 _MIN_RESERVE_SHARE: Final = 0.1
 _MAX_RESERVE_SHARE: Final = 1 / 3
+# The share of the remaining time for a pass that edits a plan, which must then be ordered.
+_EDITING_SHARE: Final = 2 / 3
 
 
 def output_seconds(round_: MoveRound, indexing_seconds: float) -> float:
@@ -79,27 +81,21 @@ def with_replicas_separated(
 def _edited(
     purpose: str, search: Callable[[], Outcome], problem: Problem, plan: Outcome, timetable: Timetable
 ) -> Outcome:
-    """Return the result of a pass, or the same plan if the pass would leave no time for `reordered`."""
-    seconds = _final_pass_seconds(timetable, _placed_share(problem, plan))
-    deadline = timetable.before_output.reserving(seconds if plan.victims else 0)
-    return timetable.if_time(purpose, search, seconds, deadline) or plan
+    """Return the result of a pass, or the same plan if it is aborted to leave time for `reordered`."""
+    deadline = timetable.before_output.fraction(_EDITING_SHARE if plan.victims else 1)
+    return timetable.optional(purpose, search, deadline) or plan
 
 
 def reordered(problem: Problem, plan: Outcome, timetable: Timetable) -> Outcome:
     """Return the plan in an order with fewer outages or batches, if one is found in time."""
     if not plan.victims:
         return plan
-    better = timetable.if_time(
-        "look for an order with fewer outages and batches",
-        lambda: in_batches(problem, plan),
-        _final_pass_seconds(timetable, _placed_share(problem, plan)),
-        timetable.before_output,
-    )
-    return better or plan
+    purpose = "look for an order with fewer outages and batches"
+    return timetable.optional(purpose, partial(in_batches, problem, plan)) or plan
 
 
 def may_miss_final_passes(problem: Problem, plan: Outcome, timetable: Timetable) -> bool:
-    """Whether a plan is so large that a late run would omit them."""
+    """Whether a plan is so large that a late run would abort them."""
     return not is_quick(_final_pass_seconds(timetable, _placed_share(problem, plan)))
 
 

@@ -265,6 +265,9 @@ def nodes_of_unequal_size():
 def no_time_for_final_passes(monkeypatch):
     """Plan as on the largest rounds, where only the first placement of local search is ordered in time."""
     monkeypatch.setattr(final_passes, "_final_pass_seconds", lambda *_: 1e9)
+    monkeypatch.setattr(
+        "kubestow.runtime.timetable.Timetable.optional", lambda self, purpose, *_: self.omit(purpose)
+    )
     monkeypatch.setattr(local_method, "_FEW_PODS", 0)
     for module in (rebalance_api, consolidation_search):
         monkeypatch.setattr(module, "baseline_deadline", lambda *_, forked: Deadline(-1.0))

@@ -59,20 +59,30 @@ def half_empty(n_nodes=4):
     return cluster(*nodes, *(pod(f"p{n}").owned().req(cpu="1").on(f"n{n}") for n in range(n_nodes)))
 
 
-def test_optional_step_runs_if_it_is_quick_or_fits():
+def test_optional_steps_end_at_their_deadline_and_share_one_grace_period():
     now = [0.0]
 
-    def overrun():
-        now[0] += 30
-        checkpoint(1_000)
+    def taking(seconds):
+        def step():
+            now[0] += seconds
+            checkpoint(1_000)
+            return seconds
+
+        return step
 
     with use_clock(lambda: now[0]), Timetable(60) as timetable:
-        assert timetable.if_time("a", lambda: 1, 0.5, PAST) == 1
-        assert timetable.if_time("b", lambda: 2, 10, Deadline(20)) == 2
+        assert timetable.optional("a", taking(10), Deadline(20)) == 10
+        assert timetable.optional("b", taking(1), PAST) == 1
         assert timetable.notes() == ()
-        assert timetable.if_time("c", pytest.fail, 21, Deadline(20)) is None
-        assert timetable.if_time("d", overrun, 10, Deadline(20)) is None
-        assert timetable.notes() == ("the time limit left no time to c, or to d",)
+        assert timetable.optional("c", taking(1), PAST) is None
+        assert timetable.optional("d", pytest.fail, PAST) is None
+        assert timetable.optional("e", taking(10), Deadline(20)) is None
+        assert timetable.optional("f", taking(10)) == 10
+        assert timetable.notes() == ("the time limit left no time to c, or to d, or to e",)
+
+
+def run_out_of_time(*_):
+    raise OutOfTime
 
 
 def test_short_limit_is_announced_early_and_noted_afterwards():
@@ -136,7 +146,8 @@ def test_warning_is_taken_back_if_a_later_estimate_fits():
 @pytest.mark.parametrize("has_time", [True, False])
 def test_report_claims_a_search_for_separate_replicas_only_if_there_was_one(monkeypatch, has_time):
     if not has_time:
-        monkeypatch.setattr(final_passes, "_final_pass_seconds", lambda *_: 2 * OPTIONS.time_limit)
+        monkeypatch.setattr(final_passes, "with_soft_constraints", run_out_of_time)
+        monkeypatch.setattr(final_passes, "separated", run_out_of_time)
     snapshot = cluster(pod("web").owned("ReplicaSet/web").req(cpu="1").times(2))
     answer = consolidate(snapshot, one_group(), apply_changes, options=OPTIONS)
     lines = [getattr(line, "plain", "") for line in consolidation_report(answer).renderables]
@@ -201,8 +212,8 @@ def test_estimator_tests_a_workload_once_for_a_zone_that_its_spread_excludes(mon
     assert sum(map(bool, rejections)) <= 3
 
 
-@pytest.mark.parametrize("extended, finishes", [(None, False), (Deadline(20), False), (Deadline(60), True)])
-def test_greedy_start_continues_while_its_pace_meets_the_extended_deadline(extended, finishes):
+@pytest.mark.parametrize("deadline, finishes", [(Deadline(5), False), (Deadline(60), True)])
+def test_greedy_start_ends_at_its_deadline(deadline, finishes):
     now = [0.0]
 
     def one_second_per_pod(phase, done=0, total=0):
@@ -216,10 +227,10 @@ def test_greedy_start_continues_while_its_pace_meets_the_extended_deadline(exten
     )
     with use_clock(lambda: now[0]):
         if finishes:
-            assert len(PurchaseRound.greedy_moves(round_, Deadline(5), extended)) == 40
+            assert len(PurchaseRound.greedy_moves(round_, deadline)) == 40
         else:
             with pytest.raises(OutOfTime):
-                PurchaseRound.greedy_moves(round_, Deadline(5), extended)
+                PurchaseRound.greedy_moves(round_, deadline)
             assert now[0] == 5
 
 
@@ -230,8 +241,8 @@ def test_consolidation_headline_counts_the_pending_pods():
 
 
 def test_final_passes_that_do_not_fit_are_noted(monkeypatch):
-    monkeypatch.setattr(final_passes, "_final_pass_seconds", lambda *_: 2 * OPTIONS.time_limit)
-    monkeypatch.setattr(final_passes, "in_batches", pytest.fail)
+    monkeypatch.setattr(final_passes, "with_soft_constraints", run_out_of_time)
+    monkeypatch.setattr(final_passes, "in_batches", run_out_of_time)
     (note,) = api.rebalance(half_empty(), FREE_NODES, OPTIONS).notes
     assert "preferences" in note
     assert "fewer outages" in note
@@ -335,7 +346,8 @@ def test_rolling_drain_tests_capacity_only_until_a_large_group_succeeds(monkeypa
     assert (answer.verdict, len(answer.stages), len(calls)) == ("possible", 3, 16)
 
 
-def test_drain_without_time_warns_early_and_keeps_its_first_order():
+def test_drain_without_time_warns_early_and_keeps_its_first_order(monkeypatch):
+    monkeypatch.setattr(drain_search, "with_preferred_targets", run_out_of_time)
     now, remarks = [0.0], set()
 
     def slow_indexing(phase, done=0, total=0):
@@ -382,11 +394,13 @@ def test_execution_of_a_rolling_drain_reuses_its_index_despite_a_cordoned_node(m
     assert execution.with_refusal(drain(*arguments, execution_of=execution_in_time)).execution == expected
 
 
-@pytest.mark.parametrize("indexing_seconds, reason", [(5, "where it may not run"), (100, "time limit ended")])
-def test_pods_with_safe_targets_are_steered_if_there_is_no_time_for_another_index(indexing_seconds, reason):
+@pytest.mark.parametrize("is_aborted, reason", [(False, "where it may not run"), (True, "time limit ended")])
+def test_pods_with_safe_targets_are_steered_if_another_index_is_aborted(is_aborted, reason, monkeypatch):
+    if is_aborted:
+        monkeypatch.setattr(execution, "move_cluster_for_steps", lambda *_, **__: run_out_of_time())
+
     def late_execution(answer, snapshot, planned, options, timetable):
         assert planned.has_safe_targets
-        timetable.end, timetable.indexing_seconds = Deadline.after(30), indexing_seconds
         return execution_in_time(answer, snapshot, planned, options, timetable)
 
     faulty = node("faulty")
