@@ -1,6 +1,7 @@
 """Parse a file's bytes into documents: JSON (`json_text`), or YAML as kubectl reads it (`yaml_text`)."""
 
 import codecs
+import json
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -93,30 +94,21 @@ _COMMENT_LINE = re.compile(rb"^[ \t]*(?:#|//).*", re.MULTILINE)
 _PREAMBLE = re.compile(rb"(?:\s*+(?:#|//).*)*+\s*")
 _SEPARATOR = re.compile(rb"^---[ \t]*\r?$", re.MULTILINE)
 _LOG_START = re.compile(rb"\n==== START logs for ([^\r\n]+ ====)")
-# UTF-16 without a byte order mark: ASCII characters that alternate with zero bytes.
-_UTF16 = re.compile(rb"\0?(?:[\t-~]\0){4}")
 _JSON = re.compile(rb'[\[{]\s*["{\[]')
-
-_ENCODINGS = (
-    (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-)
 
 
 def as_utf8(file: str, content: bytes) -> bytes:
-    """Return UTF-8 or UTF-16 text as UTF-8, without byte order marks and embedded container logs."""
-    unmarked = "utf-8"
-    if _UTF16.match(content):
-        unmarked = "utf-16-le" if content[0] else "utf-16-be"
-    mark, encoding = next((pair for pair in _ENCODINGS if content.startswith(pair[0])), (b"", unmarked))
-    content = content[len(mark) :]
+    """Return UTF-8, UTF-16 or UTF-32 text as UTF-8, without byte order marks and embedded container logs."""
+    encoding = json.detect_encoding(content).removesuffix("-sig")
     try:
+        if encoding != "utf-8":
+            content = content.decode(encoding).encode()
         # Remove logs before the UTF-8 check, because they can hold any bytes.
-        content = _without_logs(file, content if encoding == "utf-8" else content.decode(encoding).encode())
+        content = _without_logs(file, content.removeprefix(codecs.BOM_UTF8))
         return content if _is_utf8(content) else content.decode().encode()  # raises, with the position
     except UnicodeDecodeError as error:
-        raise InputError(file, "", "", f"is not valid UTF-8: byte {error.start} cannot be decoded") from None
+        problem = f"is not valid {encoding[:6].upper()}: byte {error.start} cannot be decoded"
+        raise InputError(file, "", "", f"{problem}; save it as UTF-8") from None
 
 
 def _without_logs(file: str, content: bytes) -> bytes:

@@ -37,10 +37,7 @@ def open_table(path: Path, likely_columns: Sequence[str], header: Sequence[str] 
     digest = sha256(content).hexdigest()
     if content.startswith(PARQUET_MARK):
         return parquet_file(file, digest, content)
-    try:
-        content = as_utf8(file, content)
-    except InputError:  # Excel's default on Windows
-        content = content.decode("cp1252", "replace").encode()
+    content = as_utf8(file, content)
 
     def lines() -> Iterator[tuple[int, str]]:
         return enumerate(io.TextIOWrapper(io.BytesIO(content), "utf-8", newline=None), start=1)

@@ -266,5 +266,7 @@ def test_utf8_is_validated_with_any_chunk_size(chunk_size, monkeypatch):
 )
 def test_invalid_utf8_error_gives_byte_offset(end, chunk_size, monkeypatch):
     monkeypatch.setattr(documents_module, "_CHUNK", chunk_size)
-    with pytest.raises(InputError, match=r"^f\.yaml: is not valid UTF-8: byte 10 cannot be decoded$"):
+    with pytest.raises(
+        InputError, match=r"^f\.yaml: is not valid UTF-8: byte 10 cannot be decoded; save it as UTF-8$"
+    ):
         documents("a: zoë 🚀".encode()[:-4] + b"##" + end)

@@ -40,7 +40,7 @@ def read(folder, text, **options):
         CLEAN,
         CLEAN.replace("\n", "\r\n").encode("utf-8-sig"),
         CLEAN.replace(",", "\t").encode("utf-16"),
-        ("Jobs für März\n\n" + CLEAN + ",,,,\n").encode("cp1252"),
+        ("Jobs für März\n\n" + CLEAN + ",,,,\n").encode(),
         gzip.compress(CLEAN.encode(), mtime=0),
         "sep=;\n" + CLEAN.replace(",", ";").replace(".", ","),
         'Name, Arrival, Duration, CPU, Memory\nB,"1,500.50",0:01:30,2.0,512 MiB\nA,0,1h30m,500m,1 GiB\n',

@@ -165,7 +165,9 @@ def test_invalid_pod_row_error_names_row_and_column(row, message, tmp_path):
     [
         pytest.param(b"", "row 1: sn: no such column in the header", id="empty"),
         pytest.param(b"sn,cpu_milli\n", "row 1: memory_mib: no such column in the header", id="short"),
-        pytest.param(b"\xff\xfe\xff", "is not valid UTF-8: byte 0 cannot be decoded", id="no text"),
+        pytest.param(
+            b"\xff\xfe\xff", "is not valid UTF-16: byte 2 cannot be decoded; save it as UTF-8", id="no text"
+        ),
         pytest.param(
             b"sn,cpu_milli,memory_mib,gpu,model\nn,1,1,129,T4\n",
             "row 2: gpu: must be at most 128, not 129",
