@@ -6,6 +6,7 @@ A duplicate key in a map is an error, as it is in YAML.
 import json
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import pairwise
 from typing import Any, Final
 
@@ -38,30 +39,15 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
     InputError
         If one is not JSON, or a map in it holds a key twice.
     """
-    # Three attempts, cheapest first: split at line breaks, read as one document, and scan for the ends.
-    try:
+    with suppress(InputError):  # the common layout needs no scan, but gives no positions in the whole file
         return [_read_part(file, content, start, end, in_slices) for start, end in _document_spans(content)]
-    except InputError:
-        pass  # its position is relative to one part; the next attempts give positions in the whole file
-    try:
-        return [read_json(file, content)]
-    except InputError:
-        documents = _read_concatenated(file, content.decode())
-        if documents is None:
-            raise
-        return documents
-
-
-def _read_concatenated(file: str, text: str) -> list[Any] | None:
-    """Read documents that follow each other in any layout; None if nothing follows a first complete one."""
     # Each complete document that is followed by more text marks the start of another, valid or not.
+    text = content.decode()
     end_of_text = len(text.rstrip())
-    later_starts = [end for end in _document_ends(text) if end < end_of_text]
-    if not later_starts:
-        return None
+    starts = [0, *(end for end in _document_ends(text) if end < end_of_text)]
     return [
         _read(file, "", text, start, text[start:end].encode())
-        for start, end in pairwise([0, *later_starts, len(text)])
+        for start, end in pairwise([*starts, len(text)])
     ]
 
 

@@ -2,7 +2,8 @@
 
 import csv
 import io
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import islice
 from typing import NoReturn
 
 from ...models.errors import InputError
@@ -55,29 +56,36 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
     """
     lines = list(io.StringIO(as_utf8(path, content).decode(), newline=None))
     start, delimiter = find_heading(lines, columns)
-    reader = csv.reader([""] * start + lines[start:], delimiter=delimiter, skipinitialspace=True, strict=True)
+    records = csv_records(path, lines, start, delimiter)
+    heading = [column_name(cell) for cell in next(records, (0, []))[1]]
+    if missing := [column for column in columns if column not in heading]:
+        raise InputError(path, f"row {start + 1}", missing[0], "no such column in the header")
     seen: dict[str, int] = {}
-    heading: list[str] = []
+    for number, cells in records:
+        row = CsvRow(path, number, dict(zip(heading, cells, strict=False)))
+        if len(cells) != len(heading):
+            row.fail("", f"has {len(cells)} cells but the header has {len(heading)}")
+        key = row.text(name) if name else str(number)
+        if not key:
+            row.fail(name, "required")
+        if key in seen:
+            row.fail(name, f"{key!r} already appears in row {seen[key]}")
+        seen[key] = number
+        yield row
+
+
+def csv_records(
+    file: str, lines: Iterable[str], start: int, delimiter: str
+) -> Iterator[tuple[int, list[str]]]:
+    """Yield the line number and cells of each non-empty record after `start` lines, or raise InputError."""
+    rest = islice(lines, start, None)
+    reader = csv.reader(rest, delimiter=delimiter, skipinitialspace=True, strict=True)
     try:
-        heading = [column_name(cell) for cell in next(filter(None, reader), [])]
-        missing = [column for column in columns if column not in heading]
-        if missing:
-            raise InputError(path, f"row {start + 1}", missing[0], "no such column in the header")
         for cells in reader:
-            if "".join(cells).strip() in ("", "```"):  # or the end of a Markdown code block
-                continue
-            row = CsvRow(path, reader.line_num, dict(zip(heading, cells, strict=False)))
-            if len(cells) != len(heading):
-                row.fail("", f"has {len(cells)} cells but the header has {len(heading)}")
-            key = row.text(name) if name else str(reader.line_num)
-            if not key:
-                row.fail(name, "required")
-            if key in seen:
-                row.fail(name, f"{key!r} already appears in row {seen[key]}")
-            seen[key] = reader.line_num
-            yield row
+            if "".join(cells).strip() not in ("", "```"):  # or the end of a Markdown code block
+                yield start + reader.line_num, cells
     except csv.Error as error:
-        raise InputError(path, f"row {reader.line_num}", "", f"is not CSV: {error}") from None
+        raise InputError(file, f"row {start + reader.line_num}", "", f"is not CSV: {error}") from None
 
 
 def column_name(cell: str) -> str:

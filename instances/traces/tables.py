@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import csv
 import io
 from functools import partial
 from hashlib import sha256
-from itertools import chain, dropwhile, islice, product
+from itertools import dropwhile, islice, product
 from typing import TYPE_CHECKING, Final
 
 from ...models.errors import InputError
 from ..parsing.documents import as_utf8
 from ..parsing.files import read_file
-from ..parsing.rows import HEADING_WITHIN, column_name, find_heading
+from ..parsing.rows import HEADING_WITHIN, column_name, csv_records, find_heading
 from . import sacct, swf
 from .arrow_tables import PARQUET_MARK, parquet_file, parquet_folder, parquet_parts
 from .table import Table, UnreadRow
@@ -102,14 +101,7 @@ def _first_line(
 def _records(
     file: str, lines: Callable[[], Iterator[tuple[int, str]]], start: int, delimiter: str
 ) -> Iterator[tuple[int, list[str]]]:
-    texts = chain([""] * start, (text for _, text in islice(lines(), start, None)))
-    reader = csv.reader(texts, delimiter=delimiter, skipinitialspace=True, strict=True)
-    try:
-        for cells in reader:
-            if "".join(cells).strip() not in ("", "```"):  # or the end of a Markdown code block
-                yield reader.line_num, cells
-    except csv.Error as error:
-        raise InputError(file, f"row {reader.line_num}", "", f"is not CSV: {error}") from None
+    return csv_records(file, (text for _, text in lines()), start, delimiter)
 
 
 def _rows(
