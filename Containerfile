@@ -15,7 +15,7 @@ ENV NUMBA_CPU_NAME=generic
 COPY constraints.txt /tmp/constraints.txt
 COPY --from=build /wheels /wheels
 RUN wheel=$(ls /wheels/kubestow-*.whl) \
-    && pip install --no-cache-dir --constraint /tmp/constraints.txt "${wheel}[dask,exporter,report,study,traces]" \
+    && pip install --no-cache-dir --constraint /tmp/constraints.txt "${wheel}[dask,report,study,traces]" \
     && kubestow --compile \
     && rm -r /wheels /tmp/constraints.txt \
     && useradd --uid 10001 --no-create-home kubestow

@@ -199,7 +199,7 @@ constraints: $(STAMP) ## refresh the lock of all runtime and development package
 constraints-lowest: $(STAMP) ## refresh the lock of the lowest versions that pyproject.toml allows
 	$(BIN)/uv pip compile --quiet --upgrade --resolution lowest-direct --python-version 3.11 --no-emit-index-url \
 	  --no-annotate --custom-compile-command 'make constraints-lowest' pyproject.toml \
-	  $(foreach extra,dask exporter report study traces,--extra $(extra)) --output-file constraints-lowest.txt
+	  $(foreach extra,dask report study traces,--extra $(extra)) --output-file constraints-lowest.txt
 
 clean: ## remove the environment, builds and caches
 	rm -rf $(VENV) .types build dist *.egg-info .mypy_cache .pytest_cache .ruff_cache .hypothesis

@@ -13,12 +13,8 @@ class Monitor:
     """Solves rounds and records their metrics. `load` is called to read the cluster anew for each round."""
 
     def __init__(self, load: Callable[[], Cluster], options: SolveOptions) -> None:
-        try:
-            from ..reports.metrics import Metrics
-        except ModuleNotFoundError as missing:
-            if missing.name != "prometheus_client":
-                raise
-            raise KubestowError("exporter needs the extra: pip install 'kubestow[exporter]'") from None
+        from ..reports.metrics import Metrics
+
         self.metrics = Metrics()
         self._load = load
         self._options = options

@@ -4,6 +4,7 @@ Source: kube-scheduler 1.34.1 metrics/metrics.go. Metrics that upstream lacks be
 """
 
 from collections.abc import Iterator, Mapping
+from types import SimpleNamespace
 from typing import NamedTuple
 
 from ..models.extensions import ACTIVE
@@ -32,18 +33,17 @@ def prometheus(runs: Mapping[str, Simulation]) -> str:
     runs : mapping
         By scheduler.
     """
-    by_scheduler = {name: _families(run) for name, run in runs.items()}
-    lines = [f"# Extensions: {_escaped(', '.join(map(str, ACTIVE)))}"] if ACTIVE else []
-    for k, family in enumerate(next(iter(by_scheduler.values()))):
-        lines.append(f"# HELP {family.name} {family.text}")
-        lines.append(f"# TYPE {family.name} {family.kind}")
-        for scheduler, families in by_scheduler.items():
-            extra = {"scheduler": scheduler} if len(by_scheduler) > 1 else {}
-            lines += (
-                _line(family.name + suffix, {**extra, **labels}, value)
-                for suffix, labels, value in families[k].samples
-            )
-    return "\n".join(lines) + "\n"
+    from prometheus_client import Metric, generate_latest
+
+    metrics: dict[str, Metric] = {}
+    for scheduler, run in runs.items():
+        extra = {"scheduler": scheduler} if len(runs) > 1 else {}
+        for name, kind, text, samples in _families(run):
+            metric = metrics.setdefault(name, Metric(name.removesuffix("_total"), text, kind))
+            for suffix, labels, value in samples:
+                metric.add_sample(name + suffix, {**extra, **labels}, value)
+    comment = f"# Extensions: {' '.join(', '.join(map(str, ACTIVE)).splitlines())}\n" if ACTIVE else ""
+    return comment + generate_latest(SimpleNamespace(collect=metrics.values)).decode()
 
 
 def metric_rows(runs: Mapping[str, Simulation]) -> Iterator[dict[str, object]]:
@@ -193,12 +193,3 @@ def _samples(histogram: Histogram, labels: Mapping[str, str]) -> Iterator[_Sampl
 
 def _number(value: float) -> str:
     return str(int(value)) if value == int(value) else repr(value)
-
-
-def _line(name: str, labels: Mapping[str, str], value: float) -> str:
-    inside = ",".join(f'{key}="{_escaped(text)}"' for key, text in labels.items())
-    return f"{name}{{{inside}}} {_number(value)}" if inside else f"{name} {_number(value)}"
-
-
-def _escaped(text: str) -> str:
-    return text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")

@@ -9,15 +9,16 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..process_group import ProgramFailure
 
 if TYPE_CHECKING:
+    from prometheus_client.samples import Sample
+
     from .client import Client
 
-_SAMPLE: Final = re.compile(
-    rb"^scheduler_(?:pending_pods|event_handling_duration_seconds_count)"
-    rb'\{(?:queue|event)="(\w+)"\} (\S+)$',
-    re.MULTILINE,
-)
-_ATTEMPTS: Final = re.compile(rb"^scheduler_schedule_attempts_total\{.*\} (\S+)$", re.MULTILINE)
-_VERSION: Final = re.compile(rb'^kubernetes_build_info\{.*git_version="(v1\.[3-9]\d\.\d+)', re.MULTILINE)
+# A scheduler is polled often, and has thousands of samples, so only those of these metrics are parsed.
+_PENDING: Final = "scheduler_pending_pods"
+_EVENTS: Final = "scheduler_event_handling_duration_seconds_count"
+_ATTEMPTS: Final = "scheduler_schedule_attempts_total"
+_BUILD: Final = "kubernetes_build_info"
+_VERSION: Final = re.compile(r"v1\.[3-9]\d\.\d+")
 
 
 class QueueState(NamedTuple):
@@ -43,20 +44,32 @@ class QueueState(NamedTuple):
     attempts: int
 
 
-def queue_state(client: Client) -> QueueState | None:
-    """Return a scheduler's counts, or None if it does not answer."""
+def _samples(client: Client, *names: str) -> list[Sample] | None:
+    """Return the samples of some metrics, or None if the scheduler does not answer."""
+    from prometheus_client.parser import text_string_to_metric_families
+
     try:
         status, content = client.send("GET", "/metrics")
     except ProgramFailure:
         return None
-    if status != 200:
+    lines = [line for line in content.decode(errors="replace").splitlines() if line.startswith(names)]
+    families = text_string_to_metric_families("\n".join(lines))
+    return [sample for family in families for sample in family.samples] if status == 200 else None
+
+
+def queue_state(client: Client) -> QueueState | None:
+    """Return a scheduler's counts, or None if it does not answer."""
+    if (samples := _samples(client, _PENDING, _EVENTS, _ATTEMPTS)) is None:
         return None
-    counts = Counter({label.decode().lower(): int(float(value)) for label, value in _SAMPLE.findall(content)})
+    counts = Counter[str]()
+    for sample in samples:
+        label = sample.labels.get("queue") or sample.labels.get("event") or sample.name
+        counts[label.lower()] += int(sample.value)
     return QueueState(
         ready=counts["active"] + counts["backoff"],
         parked=counts["unschedulable"] + counts["gated"],
         gated=counts["gated"],
-        attempts=sum(int(float(value)) for value in _ATTEMPTS.findall(content)),
+        attempts=counts[_ATTEMPTS],
         added=counts["assignedpodadd"],
         deleted=counts["assignedpoddelete"],
     )
@@ -64,8 +77,6 @@ def queue_state(client: Client) -> QueueState | None:
 
 def built_version(client: Client) -> str:
     """Return the Kubernetes version that a scheduler reports; empty if it has none, or does not answer."""
-    try:
-        match = _VERSION.search(client.send("GET", "/metrics")[1])
-    except ProgramFailure:
-        return ""
-    return match[1].decode() if match else ""
+    samples = _samples(client, _BUILD)
+    match = _VERSION.match(samples[0].labels.get("git_version", "")) if samples else None
+    return match[0] if match else ""

@@ -4,7 +4,6 @@ import json
 import os
 import re
 import signal
-import sys
 import time
 import urllib.request
 from pathlib import Path
@@ -237,16 +236,6 @@ def test_bad_usage_is_one_line(arguments, message):
     assert result.exit_code == 2
     assert result.stderr.startswith(f"kubestow: error: {message}")
     assert result.stderr.count("\n") == 1
-
-
-def test_missing_library_names_the_extra(monkeypatch):
-    monkeypatch.setitem(sys.modules, "prometheus_client", None)
-    monkeypatch.delitem(sys.modules, "kubestow.reports.metrics", raising=False)
-    result = run(INSTANCE, "--once")
-    assert (result.exit_code, result.stderr) == (
-        2,
-        "kubestow: error: exporter needs the extra: pip install 'kubestow[exporter]'\n",
-    )
 
 
 # -- deployment manifests and dashboard --

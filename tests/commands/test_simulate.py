@@ -29,7 +29,7 @@ def test_both_schedulers_appear_in_document_log_and_metrics(tmp_path):
     entries = [json.loads(line) for line in log.read_text().splitlines()]
     assert {entry["scheduler"] for entry in entries} == {"greedy", "optimal"}
     text = metrics.read_text()
-    assert 'scheduler_schedule_attempts_total{scheduler="greedy",result="scheduled"} 1' in text
+    assert 'scheduler_schedule_attempts_total{result="scheduled",scheduler="greedy"} 1.0' in text
     assert text.count("# TYPE scheduler_pending_pods gauge") == 1
 
 
