@@ -180,11 +180,11 @@ def exit_interrupted() -> NoReturn:
 
 def _report_error(error: Exception) -> int:
     """Report an error and return its exit code."""
-    from ..models.errors import InternalError, KubestowError, is_out_of_memory
+    from ..models.errors import OUT_OF_MEMORY, InternalError, KubestowError, is_out_of_memory
 
     if is_out_of_memory(error):
         error.__traceback__ = error.__context__ = error.__cause__ = None  # their frames hold the memory
-        print_stderr("error: out of memory; raise the limit, or pass fewer --workers or a smaller input")
+        print_stderr(f"error: {OUT_OF_MEMORY}")
         return BAD_INPUT
     if isinstance(error, OSError) and error.errno is not None:
         _discard_output(sys.stdout)

@@ -23,6 +23,8 @@ _KEPT_PER_END = 1000
 # A word longer than any namespace and name together is shortened to its two ends.
 _LONG_WORD = re.compile(r"(\S{60})\S{261,}(\S{20})")
 
+OUT_OF_MEMORY = "out of memory; raise the limit, or pass fewer --workers or a smaller input"
+
 _ALLOCATION_FAILURES = (
     "failed to map segment from shared object",  # the dynamic loader
     "can't start new thread",  # Python, if there is no memory for a stack

@@ -54,6 +54,9 @@ _LATER_RECLAIMING: Final = (
 _MAX_FLAVOR_COMBINATIONS: Final = 64
 """The most alternative requests of one Workload for which victims are sought."""
 
+# The evictions after which a Workload's age counts anew, by default. Source: Kueue's GetQueueOrderTimestamp.
+_QUEUED_ANEW = ("PodsReadyTimeout", "AdmissionCheck")
+
 
 class QueuedSet(NamedTuple):
     """A pod set with its pods and eligible flavors."""
@@ -119,12 +122,17 @@ class KueueAdmission:
             text = "the input lacks a Kueue queue or its flavors, so any flavor is allowed"
             translation.caveat(text, (pod for members in unstarted for pod in members))
         created = workload.metadata.creation_timestamp or translation.snapshot.now
+        requeues = (
+            c.last_transition_time
+            for c in workload.status.conditions
+            if (c.type, c.status) == ("Evicted", "True") and c.reason in _QUEUED_ANEW
+        )
         times = (c.last_transition_time for c in workload.status.conditions if c.type == "QuotaReserved")
         job = KueueJob(
             queue_title(queue.name if queue else ""),
             self._priority(workload, pods),
             pods,
-            created=created,
+            queued_at=next(requeues, None) or created,
             reserved_at=next(times, None) or created,
             uses_topology=checks != "quota",
         )
@@ -236,7 +244,7 @@ class KueueAdmission:
                 self._reserve(entry, item)
             entry.job.node_flavors.update(*(flavors_of(pod.spec.node_name) for pod in entry.job.running))
             self._usage.charge(entry.job.usage.items())
-        self._pending.sort(key=lambda entry: (-entry.job.priority, entry.job.created))
+        self._pending.sort(key=lambda entry: (-entry.job.priority, entry.job.queued_at))
         self._charge_pending()
         self._prioritise_admitted()
         self._warn_borrowers()
@@ -473,9 +481,9 @@ class KueueAdmission:
         for entry in self._pending:
             job = entry.job
             by_age = entry.queue.spec.preemption.within_cluster_queue.startswith("LowerOr")
-            created = job.created if by_age else None  # only LowerOrNewerEqualPriority compares ages
+            queued_at = job.queued_at if by_age else None  # only LowerOrNewerEqualPriority compares ages
             requests = tuple(tuple(request.items()) for request in job.alternative_requests)
-            key = (job.queue, job.priority, requests, job.uses_topology, created)
+            key = (job.queue, job.priority, requests, job.uses_topology, queued_at)
             equivalent.setdefault(key, []).append(entry)
         preemption_rules = []
         reclaiming: dict[str, list[KueueJob]] = {}

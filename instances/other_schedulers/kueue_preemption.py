@@ -35,8 +35,8 @@ class KueueJob(QueuedJob):
 
     Attributes
     ----------
-    created, reserved_at : datetime
-        When it was created, and when it got its quota.
+    queued_at, reserved_at : datetime
+        When it joined the queue, and when it got its quota.
     alternative_requests : list of Counter
         If it is pending, its total request for each choice of flavors (kinds of node) and pod count.
     uses_topology : bool
@@ -45,7 +45,7 @@ class KueueJob(QueuedJob):
         If it is admitted, the flavors to which its nodes belong.
     """
 
-    created: datetime
+    queued_at: datetime
     reserved_at: datetime
     alternative_requests: list[Counter[str]] = field(default_factory=list)
     uses_topology: bool = False
@@ -284,7 +284,7 @@ def _cohort_borrowed_from(
 def _allows(policy: str, job: KueueJob, victim: KueueJob) -> bool:
     """Whether one of Kueue's preemption policies lets a job preempt a victim."""
     if policy == "LowerOrNewerEqualPriority" and victim.priority == job.priority:
-        return job.created < victim.created
+        return job.queued_at < victim.queued_at
     return policy == "Any" or (policy != "Never" and victim.priority < job.priority)
 
 

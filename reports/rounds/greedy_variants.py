@@ -19,7 +19,7 @@ def variant_line(
         return "No time was left to try other scoring, ties or order."
     tiers = comparison.tiers[: comparison.tiers.index(deciding) + 1]
 
-    def costs(values: dict[str, int]) -> list[int]:
+    def costs(values: dict[str, int], tiers: tuple[ComparedTier, ...] = tiers) -> list[int]:
         return [values.get(t.name, t.greedy) * (-1 if t.sense == "max" else 1) for t in tiers]
 
     optimal = costs({tier.name: tier.optimal for tier in tiers})
@@ -41,7 +41,12 @@ def variant_line(
     *others, last = dict.fromkeys(run.change for run in runs)
     tried = f"{count(len(runs), 'run')} with other {', '.join(others)}{' or ' if others else ''}{last}"
     if costs(best.values) >= costs({}):
-        return f"No better in {tried}."
+        is_better_below = any(
+            costs(run.values, comparison.tiers) < costs({}, comparison.tiers) for run in runs
+        )
+        return (
+            f"No better on the headline's gain in {tried}." if is_better_below else f"No better in {tried}."
+        )
     reached = f"{best.values.get(deciding.name, deciding.greedy)} against {deciding.optimal}"
     return f"Still behind in {tried}: at best {reached}, with {_change(best)}{_excess([best])}."
 

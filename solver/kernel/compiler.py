@@ -22,6 +22,7 @@ import numpy as np
 
 from ...framework.loops import group_reprieve, node_ranks
 from ...framework.loops.active import INTERPRETED, Loops, install
+from ...models.errors import OUT_OF_MEMORY, KubestowError, is_out_of_memory
 from ...runtime.deadline import stopped_clock
 from ...runtime.progress import BACKGROUND_WORK
 from ...runtime.work import is_metering
@@ -222,16 +223,26 @@ class _NotCached(Exception):
     """A kernel is not in the cache, and compiling was not allowed."""
 
 
+@contextmanager
+def _unless_unusable(*, is_needed: bool) -> Iterator[None]:
+    """Skip a block if Numba or its cache is missing. A lack of memory must not pass for that."""
+    try:
+        yield
+    except (ImportError, OSError, MemoryError, _NotCached) as error:  # Numba refuses a newer NumPy
+        if is_needed and is_out_of_memory(error):
+            raise KubestowError(OUT_OF_MEMORY) from None
+
+
 def _load(module: Source, *, compiling: bool) -> Kernel | None:
     """Make a kernel ready, from the cache or if allowed by compiling. A damaged cache is deleted."""
-    with _lock, suppress(ImportError, OSError, _NotCached):  # Numba refuses to import beside a newer NumPy
+    with _lock, _unless_unusable(is_needed=compiling):
         if module.__name__ not in _loaded:
             dispatcher = _prebuilt(module) or _dispatcher(module)
             try:
                 _compile(dispatcher, compiling=compiling)
-            except _NotCached:
-                raise
-            except Exception:  # unpickling a damaged file can raise anything
+            except Exception as error:  # unpickling a damaged file can raise anything
+                if isinstance(error, _NotCached) or is_out_of_memory(error):
+                    raise
                 _delete_cache(dispatcher, f"*{dispatcher.py_func.__qualname__}*")
                 _compile(dispatcher, compiling=compiling)
             dispatcher.disable_compile()  # arrays of another type are a bug, not a reason to compile again

@@ -533,6 +533,18 @@ def test_queues_that_kueue_rejects_are_rejected(objects, message):
         snapshot_of(objects)
 
 
+@pytest.mark.parametrize(
+    "reason, n_victims", [("PodsReadyTimeout", 0), ("AdmissionCheck", 0), ("Preempted", 1)]
+)
+def test_some_evictions_make_a_workload_newer_than_a_running_one(reason, n_victims):
+    [requeued] = kueue_job("requeued", "p", created=1)
+    eviction = {"type": "Evicted", "status": "True", "lastTransitionTime": "2026-01-01T00:05:00Z"}
+    requeued["status"] = {"conditions": [eviction | {"reason": reason}]}
+    queue = cluster_queue("p", 1, preemption={"withinClusterQueue": "LowerOrNewerEqualPriority"})
+    objects = [*nodes(a1x=9), *queue, *kueue_job("running", "p", on=["a1x"], created=3), requeued]
+    assert len(solve(objects).plan.evictions) == n_victims
+
+
 def test_preferring_preemption_to_another_flavor_is_a_condition():
     objects = [item for pool in "ab" for item in nodes({"pool": pool}, **{f"{pool}1x": 9})]
     objects += [kueue("ResourceFlavor", pool, nodeLabels={"pool": pool}) for pool in ("a", "b")]

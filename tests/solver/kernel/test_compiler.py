@@ -18,8 +18,9 @@ from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.framework.loops.active import INTERPRETED
+from kubestow.models.errors import KubestowError
 from kubestow.reports.terminal.progress import ProgressReport
-from kubestow.runtime.deadline import use_clock
+from kubestow.runtime.deadline import NEVER, use_clock
 from kubestow.solver.api import solve
 from kubestow.solver.kernel import compiler, relaxation, search
 from kubestow.solver.search import array_search
@@ -219,3 +220,14 @@ def test_guard_ignores_a_compilation_in_another_thread():
     with pytest.raises(compiler._NotCached) as raised:  # noqa: SLF001
         compiler._compile(Mock(compile=load, py_func=run_relaxation), compiling=False)  # noqa: SLF001
     assert "result" not in [entry.name for entry in raised.traceback]  # it came from the loader's own thread
+
+
+def test_lack_of_memory_for_numba_is_an_error_instead_of_a_weaker_search(monkeypatch):
+    def fail(*_):
+        raise OSError("cannot load libllvmlite.so") from OSError("failed to map segment from shared object")
+
+    monkeypatch.setattr(compiler, "_loaded", {})
+    monkeypatch.setattr(compiler, "_dispatcher", fail)
+    assert compiler.load_kernel(compiler.search, NEVER, optional=True) is None
+    with pytest.raises(KubestowError, match=r"^out of memory"):
+        compiler.load_kernel(compiler.search, NEVER)
