@@ -58,7 +58,9 @@ def versioned(document: Mapping[str, Any]) -> dict[str, Any]:
 class PlanModel(BaseModel):
     """Part of a document: frozen, camelCase in JSON, snake_case in Python."""
 
-    model_config = ConfigDict(frozen=True, alias_generator=to_camel, populate_by_name=True, extra="ignore")
+    model_config = ConfigDict(
+        frozen=True, alias_generator=to_camel, populate_by_name=True, extra="ignore", defer_build=True
+    )
 
 
 class SparseModel(PlanModel):

@@ -32,7 +32,7 @@ class LimitRange(KubeObject):
 
     api_version: str = "v1"
     kind: str = "LimitRange"
-    spec: LimitRangeSpec = shared(LimitRangeSpec())
+    spec: LimitRangeSpec = shared(LimitRangeSpec)
 
 
 class ScopeRequirement(KubeModel):
@@ -54,7 +54,7 @@ class ResourceQuotaSpec(KubeModel):
 
     hard: dict[str, AmountField] = Field(default_factory=dict)
     scopes: Texts = ()
-    scope_selector: ScopeSelector = shared(ScopeSelector())
+    scope_selector: ScopeSelector = shared(ScopeSelector)
 
 
 class ResourceQuotaStatus(KubeModel):
@@ -68,8 +68,8 @@ class ResourceQuota(KubeObject):
 
     api_version: str = "v1"
     kind: str = "ResourceQuota"
-    spec: ResourceQuotaSpec = shared(ResourceQuotaSpec())
-    status: ResourceQuotaStatus = shared(ResourceQuotaStatus())
+    spec: ResourceQuotaSpec = shared(ResourceQuotaSpec)
+    status: ResourceQuotaStatus = shared(ResourceQuotaStatus)
 
 
 class RuntimeOverhead(KubeModel):
@@ -92,5 +92,5 @@ class RuntimeClass(KubeObject):
 
     api_version: str = "node.k8s.io/v1"
     kind: str = "RuntimeClass"
-    overhead: RuntimeOverhead = shared(RuntimeOverhead())
-    scheduling: RuntimeScheduling = shared(RuntimeScheduling())
+    overhead: RuntimeOverhead = shared(RuntimeOverhead)
+    scheduling: RuntimeScheduling = shared(RuntimeScheduling)

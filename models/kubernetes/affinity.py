@@ -8,7 +8,7 @@ class PreferredSchedulingTerm(KubeModel):
     """A preferred node affinity term, with a weight of 1 to 100."""
 
     weight: Int32
-    preference: NodeSelectorTerm = shared(NodeSelectorTerm())
+    preference: NodeSelectorTerm = shared(NodeSelectorTerm)
 
 
 class NodeAffinity(KubeModel):

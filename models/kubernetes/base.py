@@ -145,9 +145,10 @@ def interned(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
     return WrapValidator(read)
 
 
-def shared(value: T) -> T:
-    """Return a default that all objects share; pydantic would make a deep copy for each of them."""
-    return Field(default_factory=lambda: value)
+def shared(model: Callable[[], T]) -> T:
+    """Return a default that all objects share, made on first use. pydantic would copy it for each of them."""
+    default = cache(model)
+    return Field(default_factory=lambda: default())
 
 
 class KubeModel(BaseModel):
@@ -158,7 +159,12 @@ class KubeModel(BaseModel):
     """
 
     model_config = ConfigDict(
-        frozen=True, alias_generator=to_kube_case, populate_by_name=True, extra="ignore", strict=False
+        frozen=True,
+        alias_generator=to_kube_case,
+        populate_by_name=True,
+        extra="ignore",
+        strict=False,
+        defer_build=True,
     )
 
     empty_is_absent: ClassVar[frozenset[str]] = frozenset()

@@ -60,7 +60,7 @@ class NodeResourcesFitArgs(PluginArgs):
 
     ignored_resources: tuple[str, ...] = ()
     ignored_resource_groups: tuple[str, ...] = ()
-    scoring_strategy: ScoringStrategy = shared(ScoringStrategy())
+    scoring_strategy: ScoringStrategy = shared(ScoringStrategy)
 
 
 class NodeResourcesBalancedAllocationArgs(PluginArgs):
@@ -181,22 +181,22 @@ class PluginSet(KubeModel):
 class Plugins(KubeModel):
     """Plugins by extension point."""
 
-    pre_enqueue: PluginSet = shared(PluginSet())
-    queue_sort: PluginSet = shared(PluginSet())
-    pre_filter: PluginSet = shared(PluginSet())
-    filter: PluginSet = shared(PluginSet())
-    post_filter: PluginSet = shared(PluginSet())
-    pre_score: PluginSet = shared(PluginSet())
-    score: PluginSet = shared(PluginSet())
-    reserve: PluginSet = shared(PluginSet())
-    permit: PluginSet = shared(PluginSet())
-    pre_bind: PluginSet = shared(PluginSet())
-    bind: PluginSet = shared(PluginSet())
-    post_bind: PluginSet = shared(PluginSet())
-    placement_generate: PluginSet = shared(PluginSet())
-    placement_score: PluginSet = shared(PluginSet())
-    pod_group_post_filter: PluginSet = shared(PluginSet())
-    multi_point: PluginSet = shared(PluginSet())
+    pre_enqueue: PluginSet = shared(PluginSet)
+    queue_sort: PluginSet = shared(PluginSet)
+    pre_filter: PluginSet = shared(PluginSet)
+    filter: PluginSet = shared(PluginSet)
+    post_filter: PluginSet = shared(PluginSet)
+    pre_score: PluginSet = shared(PluginSet)
+    score: PluginSet = shared(PluginSet)
+    reserve: PluginSet = shared(PluginSet)
+    permit: PluginSet = shared(PluginSet)
+    pre_bind: PluginSet = shared(PluginSet)
+    bind: PluginSet = shared(PluginSet)
+    post_bind: PluginSet = shared(PluginSet)
+    placement_generate: PluginSet = shared(PluginSet)
+    placement_score: PluginSet = shared(PluginSet)
+    pod_group_post_filter: PluginSet = shared(PluginSet)
+    multi_point: PluginSet = shared(PluginSet)
 
     def runs(self, name: str, point: PluginSet) -> bool:
         """Whether a default plugin stays enabled at one of these extension points."""
@@ -214,7 +214,7 @@ class KubeSchedulerProfile(KubeModel):
     scheduler_name: str = "default-scheduler"
     percentage_of_nodes_to_score: Int32 | None = None
     percentage_of_placements_to_score: Int32 | None = None
-    plugins: Plugins = shared(Plugins())
+    plugins: Plugins = shared(Plugins)
     plugin_config: tuple[PluginConfig, ...] = ()
 
     def args(self, plugin: str) -> PluginArgs:

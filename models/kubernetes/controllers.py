@@ -35,7 +35,7 @@ class Service(KubeObject):
 
     api_version: str = "v1"
     kind: str = "Service"
-    spec: ServiceSpec = shared(ServiceSpec())
+    spec: ServiceSpec = shared(ServiceSpec)
 
 
 class ReplicaStatus(KubeModel):
@@ -60,7 +60,7 @@ class ReplicaSetSpec(KubeModel):
 
     replicas: Int32 = 1
     selector: SharedSelector = None
-    template: PodTemplateSpec = shared(PodTemplateSpec())
+    template: PodTemplateSpec = shared(PodTemplateSpec)
 
 
 class ReplicaSet(KubeObject):
@@ -68,7 +68,7 @@ class ReplicaSet(KubeObject):
 
     api_version: str = "apps/v1"
     kind: str = "ReplicaSet"
-    spec: ReplicaSetSpec = shared(ReplicaSetSpec())
+    spec: ReplicaSetSpec = shared(ReplicaSetSpec)
     status: CreationFailure = None
 
 
@@ -85,7 +85,7 @@ class ReplicationController(KubeObject):
 
     api_version: str = "v1"
     kind: str = "ReplicationController"
-    spec: ReplicationControllerSpec = shared(ReplicationControllerSpec())
+    spec: ReplicationControllerSpec = shared(ReplicationControllerSpec)
     status: CreationFailure = None
 
 
@@ -108,7 +108,7 @@ class StatefulSetStrategy(KubeModel):
     empty_is_absent: ClassVar = frozenset({"type"})
 
     type: str = "RollingUpdate"
-    rolling_update: StatefulSetRollingUpdate = shared(StatefulSetRollingUpdate())
+    rolling_update: StatefulSetRollingUpdate = shared(StatefulSetRollingUpdate)
 
 
 class StatefulSetSpec(KubeModel):
@@ -118,11 +118,11 @@ class StatefulSetSpec(KubeModel):
 
     replicas: Int32 = 1
     selector: SharedSelector = None
-    template: PodTemplateSpec = shared(PodTemplateSpec())
+    template: PodTemplateSpec = shared(PodTemplateSpec)
     service_name: str | None = None
     pod_management_policy: str = "OrderedReady"
     ordinals: StatefulSetOrdinals | None = None
-    update_strategy: StatefulSetStrategy = shared(StatefulSetStrategy())
+    update_strategy: StatefulSetStrategy = shared(StatefulSetStrategy)
     min_ready_seconds: Int32 = 0
     volume_claim_templates: tuple[PersistentVolumeClaim, ...] = ()
 
@@ -132,7 +132,7 @@ class StatefulSet(KubeObject):
 
     api_version: str = "apps/v1"
     kind: str = "StatefulSet"
-    spec: StatefulSetSpec = shared(StatefulSetSpec())
+    spec: StatefulSetSpec = shared(StatefulSetSpec)
 
 
 class RollingUpdate(KubeModel):
@@ -148,7 +148,7 @@ class DeploymentStrategy(KubeModel):
     empty_is_absent: ClassVar = frozenset({"type"})
 
     type: str = "RollingUpdate"
-    rolling_update: RollingUpdate = shared(RollingUpdate())
+    rolling_update: RollingUpdate = shared(RollingUpdate)
 
 
 class DeploymentSpec(KubeModel):
@@ -156,8 +156,8 @@ class DeploymentSpec(KubeModel):
 
     replicas: Int32 = 1
     selector: SharedSelector = None
-    template: PodTemplateSpec = shared(PodTemplateSpec())
-    strategy: DeploymentStrategy = shared(DeploymentStrategy())
+    template: PodTemplateSpec = shared(PodTemplateSpec)
+    strategy: DeploymentStrategy = shared(DeploymentStrategy)
     paused: Bool = False
     min_ready_seconds: Int32 = 0
 
@@ -167,7 +167,7 @@ class Deployment(KubeObject):
 
     api_version: str = "apps/v1"
     kind: str = "Deployment"
-    spec: DeploymentSpec = shared(DeploymentSpec())
+    spec: DeploymentSpec = shared(DeploymentSpec)
     status: CreationFailure = None
 
 
@@ -214,7 +214,7 @@ class JobSpec(KubeModel):
     pod_failure_policy: PodFailurePolicy | None = None
     pod_replacement_policy: str | None = None
     selector: SharedSelector = None
-    template: PodTemplateSpec = shared(PodTemplateSpec())
+    template: PodTemplateSpec = shared(PodTemplateSpec)
 
     @model_validator(mode="after")
     def _default_completions(self) -> Self:
@@ -240,8 +240,8 @@ class Job(KubeObject):
 
     api_version: str = "batch/v1"
     kind: str = "Job"
-    spec: JobSpec = shared(JobSpec())
-    status: JobStatus = shared(JobStatus())
+    spec: JobSpec = shared(JobSpec)
+    status: JobStatus = shared(JobStatus)
 
 
 class DaemonSetRollingUpdate(KubeModel):
@@ -257,15 +257,15 @@ class DaemonSetStrategy(KubeModel):
     empty_is_absent: ClassVar = frozenset({"type"})
 
     type: str = "RollingUpdate"
-    rolling_update: DaemonSetRollingUpdate = shared(DaemonSetRollingUpdate())
+    rolling_update: DaemonSetRollingUpdate = shared(DaemonSetRollingUpdate)
 
 
 class DaemonSetSpec(KubeModel):
     """One pod of a template on each node."""
 
     selector: SharedSelector = None
-    template: PodTemplateSpec = shared(PodTemplateSpec())
-    update_strategy: DaemonSetStrategy = shared(DaemonSetStrategy())
+    template: PodTemplateSpec = shared(PodTemplateSpec)
+    update_strategy: DaemonSetStrategy = shared(DaemonSetStrategy)
     min_ready_seconds: Int32 = 0
 
 
@@ -274,4 +274,4 @@ class DaemonSet(KubeObject):
 
     api_version: str = "apps/v1"
     kind: str = "DaemonSet"
-    spec: DaemonSetSpec = shared(DaemonSetSpec())
+    spec: DaemonSetSpec = shared(DaemonSetSpec)

@@ -23,4 +23,4 @@ class CoschedulingPodGroup(CustomResource):
 
     api_version: str = "scheduling.x-k8s.io/v1alpha1"
     kind: str = "PodGroup"
-    spec: CoschedulingSpec = shared(CoschedulingSpec())
+    spec: CoschedulingSpec = shared(CoschedulingSpec)

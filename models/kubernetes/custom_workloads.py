@@ -101,13 +101,13 @@ class CustomWorkloadSpec(CustomPart):
     never_retries: Bool = False
     starting: Texts = ()
     first_new_unit: Count | None = Field(default=None, exclude=True)
-    rollout_limits: RolloutLimits = shared(RolloutLimits())
+    rollout_limits: RolloutLimits = shared(RolloutLimits)
 
 
 class CustomWorkload(CustomResource):
     """An operator's workload; it keeps its own `kind` and `apiVersion`."""
 
-    spec: CustomWorkloadSpec = shared(CustomWorkloadSpec())
+    spec: CustomWorkloadSpec = shared(CustomWorkloadSpec)
 
 
 def is_reduced(raw: Mapping[str, Any]) -> bool:

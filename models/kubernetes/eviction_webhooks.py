@@ -40,7 +40,7 @@ _NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
 class InterceptedPods(CustomPart):
     """The pods in some namespaces; with a `pod_label`, only those that have this key."""
 
-    namespace_selector: LabelSelector = shared(LabelSelector())
+    namespace_selector: LabelSelector = shared(LabelSelector)
     pod_label: str = ""
 
     def may_select(self, namespace: str, labels: Mapping[str, str] | None) -> bool:

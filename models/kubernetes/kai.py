@@ -42,7 +42,7 @@ class KaiGroup(CustomPart):
 
     min_member: Count | None = None
     min_sub_group: Count | None = None
-    topology_constraint: KaiConstraint = shared(KaiConstraint())
+    topology_constraint: KaiConstraint = shared(KaiConstraint)
 
 
 class KaiSubGroup(KaiGroup):
@@ -94,8 +94,8 @@ class KaiPodGroup(CustomResource):
 
     api_version: str = "scheduling.run.ai/v2alpha2"
     kind: str = "PodGroup"
-    spec: KaiGroupSpec = shared(KaiGroupSpec())
-    status: KaiGroupStatus = shared(KaiGroupStatus())
+    spec: KaiGroupSpec = shared(KaiGroupSpec)
+    status: KaiGroupStatus = shared(KaiGroupStatus)
 
 
 class KaiTopology(ClusterResource):
@@ -119,16 +119,16 @@ class KaiResource(CustomPart):
 class KaiResources(CustomPart):
     """A queue's resources, in GPUs, millicores and megabytes."""
 
-    gpu: KaiResource = shared(KaiResource())
-    cpu: KaiResource = shared(KaiResource())
-    memory: KaiResource = shared(KaiResource())
+    gpu: KaiResource = shared(KaiResource)
+    cpu: KaiResource = shared(KaiResource)
+    memory: KaiResource = shared(KaiResource)
 
 
 class KaiQueueSpec(CustomPart):
     """The parent and resources of a queue."""
 
     parent_queue: str = ""
-    resources: KaiResources = shared(KaiResources())
+    resources: KaiResources = shared(KaiResources)
     preempt_min_runtime: str = ""
 
 
@@ -137,4 +137,4 @@ class KaiQueue(ClusterResource):
 
     api_version: str = "scheduling.run.ai/v2"
     kind: str = "Queue"
-    spec: KaiQueueSpec = shared(KaiQueueSpec())
+    spec: KaiQueueSpec = shared(KaiQueueSpec)

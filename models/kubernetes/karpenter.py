@@ -65,8 +65,8 @@ class NodeClaimSpec(CustomPart):
 class NodeClaimTemplate(CustomPart):
     """The template of a pool's nodes."""
 
-    metadata: ObjectMeta = shared(ObjectMeta())
-    spec: NodeClaimSpec = shared(NodeClaimSpec())
+    metadata: ObjectMeta = shared(ObjectMeta)
+    spec: NodeClaimSpec = shared(NodeClaimSpec)
 
 
 class PoolBudget(CustomPart):
@@ -93,7 +93,7 @@ class PoolDisruption(CustomPart):
 class NodePoolSpec(CustomPart):
     """A template, and limits on the total capacity of the pool."""
 
-    template: NodeClaimTemplate = shared(NodeClaimTemplate())
+    template: NodeClaimTemplate = shared(NodeClaimTemplate)
     limits: dict[str, AmountField] = Field(default_factory=dict)
     replicas: Count | None = None
     weight: Count | None = None
@@ -111,8 +111,8 @@ class NodePool(ClusterResource):
 
     api_version: str = "karpenter.sh/v1"
     kind: str = "NodePool"
-    spec: NodePoolSpec = shared(NodePoolSpec())
-    status: NodePoolStatus = shared(NodePoolStatus())
+    spec: NodePoolSpec = shared(NodePoolSpec)
+    status: NodePoolStatus = shared(NodePoolStatus)
 
     @property
     def launches_nodes(self) -> bool:
@@ -149,7 +149,7 @@ class NodeClaim(ClusterResource):
 
     api_version: str = "karpenter.sh/v1"
     kind: str = "NodeClaim"
-    status: NodeClaimStatus = shared(NodeClaimStatus())
+    status: NodeClaimStatus = shared(NodeClaimStatus)
 
 
 class NodeClassKubelet(CustomPart):
@@ -161,7 +161,7 @@ class NodeClassKubelet(CustomPart):
 class NodeClassSpec(CustomPart):
     """The settings of a node class that change what its nodes can run."""
 
-    kubelet: NodeClassKubelet = shared(NodeClassKubelet())
+    kubelet: NodeClassKubelet = shared(NodeClassKubelet)
 
 
 class Subnet(CustomPart):
@@ -189,8 +189,8 @@ class EC2NodeClass(ClusterResource):
 
     api_version: str = "karpenter.k8s.aws/v1"
     kind: str = "EC2NodeClass"
-    spec: NodeClassSpec = shared(NodeClassSpec())
-    status: NodeClassStatus = shared(NodeClassStatus())
+    spec: NodeClassSpec = shared(NodeClassSpec)
+    status: NodeClassStatus = shared(NodeClassStatus)
 
     def launches(self, labels: Mapping[str, str]) -> bool:
         """Whether it is ready, with a subnet and an image for a node. What the input omits is allowed."""

@@ -22,8 +22,8 @@ class VirtualMachineInstance(CustomResource):
 
     api_version: str = "kubevirt.io/v1"
     kind: str = "VirtualMachineInstance"
-    spec: MachineSpec = shared(MachineSpec())
-    status: MachineStatus = shared(MachineStatus())
+    spec: MachineSpec = shared(MachineSpec)
+    status: MachineStatus = shared(MachineStatus)
 
     @property
     def migrates(self) -> bool:

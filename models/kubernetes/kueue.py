@@ -165,7 +165,7 @@ class KueueWorkload(CustomResource):
     api_version: str = _VERSION
     kind: str = "Workload"
     spec: KueueWorkloadSpec
-    status: KueueWorkloadStatus = shared(KueueWorkloadStatus())
+    status: KueueWorkloadStatus = shared(KueueWorkloadStatus)
 
 
 class ResourceFlavorSpec(CustomPart):
@@ -182,7 +182,7 @@ class ResourceFlavor(ClusterResource):
 
     api_version: str = _VERSION
     kind: str = "ResourceFlavor"
-    spec: ResourceFlavorSpec = shared(ResourceFlavorSpec())
+    spec: ResourceFlavorSpec = shared(ResourceFlavorSpec)
 
 
 class KueueTopology(ClusterResource):

@@ -44,7 +44,7 @@ class AssignedSlice(CustomPart):
     """A list of domains in v1beta2's compressed form."""
 
     values_per_level: tuple[LevelValues, ...] = ()
-    pod_counts: PodCounts = shared(PodCounts())
+    pod_counts: PodCounts = shared(PodCounts)
 
     def domains(self) -> Iterator[AssignedDomain]:
         """Yield the domains in uncompressed form."""

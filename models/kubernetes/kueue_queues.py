@@ -25,7 +25,7 @@ class LocalQueue(CustomResource):
 
     api_version: str = _VERSION
     kind: str = "LocalQueue"
-    spec: LocalQueueSpec = shared(LocalQueueSpec())
+    spec: LocalQueueSpec = shared(LocalQueueSpec)
 
 
 class FlavorQuota(CustomPart):
@@ -68,7 +68,7 @@ class Cohort(ClusterResource):
 
     api_version: str = _VERSION
     kind: str = "Cohort"
-    spec: CohortSpec = shared(CohortSpec())
+    spec: CohortSpec = shared(CohortSpec)
 
 
 class BorrowWithinCohort(CustomPart):
@@ -83,7 +83,7 @@ class QueuePreemption(CustomPart):
 
     within_cluster_queue: Literal["Never", "LowerPriority", "LowerOrNewerEqualPriority"] = "Never"
     reclaim_within_cohort: Literal["Never", "LowerPriority", "Any"] = "Never"
-    borrow_within_cohort: BorrowWithinCohort = shared(BorrowWithinCohort())
+    borrow_within_cohort: BorrowWithinCohort = shared(BorrowWithinCohort)
 
 
 class FlavorFungibility(CustomPart):
@@ -118,11 +118,11 @@ class ClusterQueueSpec(CustomPart):
     fair_sharing: FairSharing | None = None
     namespace_selector: LabelSelector | None = None
     queueing_strategy: Literal["StrictFIFO", "BestEffortFIFO"] = "BestEffortFIFO"
-    flavor_fungibility: FlavorFungibility = shared(FlavorFungibility())
-    preemption: QueuePreemption = shared(QueuePreemption())
+    flavor_fungibility: FlavorFungibility = shared(FlavorFungibility)
+    preemption: QueuePreemption = shared(QueuePreemption)
     stop_policy: StopPolicy = "None"
     admission_checks: Texts = ()
-    admission_checks_strategy: AdmissionChecksStrategy = shared(AdmissionChecksStrategy())
+    admission_checks_strategy: AdmissionChecksStrategy = shared(AdmissionChecksStrategy)
 
     @property
     def has_quotas(self) -> bool:
@@ -141,8 +141,8 @@ class ClusterQueue(ClusterResource):
 
     api_version: str = _VERSION
     kind: str = "ClusterQueue"
-    spec: ClusterQueueSpec = shared(ClusterQueueSpec())
-    status: ClusterQueueStatus = shared(ClusterQueueStatus())
+    spec: ClusterQueueSpec = shared(ClusterQueueSpec)
+    status: ClusterQueueStatus = shared(ClusterQueueStatus)
 
 
 class WorkloadPriorityClass(ClusterResource):

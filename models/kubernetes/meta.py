@@ -91,7 +91,7 @@ class KubeObject(KubeModel):
 
     api_version: str = ""
     kind: str = ""
-    metadata: ObjectMeta = shared(ObjectMeta())
+    metadata: ObjectMeta = shared(ObjectMeta)
 
     @field_validator("metadata", mode="after")
     @classmethod

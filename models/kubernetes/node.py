@@ -69,5 +69,5 @@ class Node(KubeObject):
 
     api_version: str = "v1"
     kind: str = "Node"
-    spec: NodeSpec = shared(NodeSpec())
-    status: NodeStatus = shared(NodeStatus())
+    spec: NodeSpec = shared(NodeSpec)
+    status: NodeStatus = shared(NodeStatus)

@@ -73,7 +73,7 @@ class Container(KubeModel):
     name: str
     image: str | None = None
     ports: tuple[ContainerPort, ...] = ()
-    resources: Annotated[ResourceRequirements, interned()] = shared(ResourceRequirements())
+    resources: Annotated[ResourceRequirements, interned()] = shared(ResourceRequirements)
     restart_policy: str | None = None
     restart_policy_rules: tuple[ContainerRestartRule, ...] = ()
     volume_mounts: Annotated[tuple[VolumeMount, ...], BeforeValidator(mounts_with_options)] = ()
@@ -290,8 +290,8 @@ class Pod(KubeObject):
 
     api_version: str = "v1"
     kind: str = "Pod"
-    spec: PodSpec = shared(PodSpec())
-    status: PodStatus = shared(PodStatus())
+    spec: PodSpec = shared(PodSpec)
+    status: PodStatus = shared(PodStatus)
 
     def condition(self, kind: str) -> Condition | None:
         """Return the status condition of a type, or None."""
@@ -316,5 +316,5 @@ class Pod(KubeObject):
 class PodTemplateSpec(KubeModel):
     """The pod that a controller makes."""
 
-    metadata: Annotated[ObjectMeta, interned()] = shared(ObjectMeta())
-    spec: Annotated[PodSpec, interned()] = shared(PodSpec())
+    metadata: Annotated[ObjectMeta, interned()] = shared(ObjectMeta)
+    spec: Annotated[PodSpec, interned()] = shared(PodSpec)

@@ -57,5 +57,5 @@ class PodDisruptionBudget(KubeObject):
 
     api_version: str = "policy/v1"
     kind: str = "PodDisruptionBudget"
-    spec: PodDisruptionBudgetSpec = shared(PodDisruptionBudgetSpec())
-    status: PodDisruptionBudgetStatus = shared(PodDisruptionBudgetStatus())
+    spec: PodDisruptionBudgetSpec = shared(PodDisruptionBudgetSpec)
+    status: PodDisruptionBudgetStatus = shared(PodDisruptionBudgetStatus)

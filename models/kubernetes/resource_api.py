@@ -253,7 +253,7 @@ class DeviceClaim(KubeModel):
 class ResourceClaimSpec(KubeModel):
     """The devices that a claim requests."""
 
-    devices: DeviceClaim = shared(DeviceClaim())
+    devices: DeviceClaim = shared(DeviceClaim)
 
 
 class DeviceRequestAllocationResult(KubeModel):
@@ -280,7 +280,7 @@ class DeviceAllocationResult(KubeModel):
 class AllocationResult(KubeModel):
     """An allocation, and the nodes from which its devices can be reached (None: all)."""
 
-    devices: DeviceAllocationResult = shared(DeviceAllocationResult())
+    devices: DeviceAllocationResult = shared(DeviceAllocationResult)
     node_selector: NodeSelector | None = None
     allocation_timestamp: Timestamp | None = None
 
@@ -317,8 +317,8 @@ class ResourceClaim(KubeObject):
 
     api_version: str = "resource.k8s.io/v1"
     kind: str = "ResourceClaim"
-    spec: Annotated[ResourceClaimSpec, interned()] = shared(ResourceClaimSpec())
-    status: ResourceClaimStatus = shared(ResourceClaimStatus())
+    spec: Annotated[ResourceClaimSpec, interned()] = shared(ResourceClaimSpec)
+    status: ResourceClaimStatus = shared(ResourceClaimStatus)
 
     @model_validator(mode="before")
     @classmethod
@@ -329,8 +329,8 @@ class ResourceClaim(KubeObject):
 class ResourceClaimTemplateSpec(KubeModel):
     """The claim to be made."""
 
-    metadata: ObjectMeta = shared(ObjectMeta())
-    spec: ResourceClaimSpec = shared(ResourceClaimSpec())
+    metadata: ObjectMeta = shared(ObjectMeta)
+    spec: ResourceClaimSpec = shared(ResourceClaimSpec)
 
 
 class ResourceClaimTemplate(KubeObject):
@@ -338,7 +338,7 @@ class ResourceClaimTemplate(KubeObject):
 
     api_version: str = "resource.k8s.io/v1"
     kind: str = "ResourceClaimTemplate"
-    spec: ResourceClaimTemplateSpec = shared(ResourceClaimTemplateSpec())
+    spec: ResourceClaimTemplateSpec = shared(ResourceClaimTemplateSpec)
 
     @model_validator(mode="before")
     @classmethod
@@ -364,7 +364,7 @@ class DeviceClass(KubeObject):
 
     api_version: str = "resource.k8s.io/v1"
     kind: str = "DeviceClass"
-    spec: DeviceClassSpec = shared(DeviceClassSpec())
+    spec: DeviceClassSpec = shared(DeviceClassSpec)
 
 
 class DeviceTaintSelector(KubeModel):

@@ -75,7 +75,7 @@ class GroupSpec(KubeModel):
     scheduling_policy: SchedulingPolicy = Field(
         default=SchedulingPolicy(), validation_alias=AliasChoices("schedulingPolicy", "policy")
     )
-    scheduling_constraints: SchedulingConstraints = shared(SchedulingConstraints())
+    scheduling_constraints: SchedulingConstraints = shared(SchedulingConstraints)
     resource_claims: tuple[PodResourceClaim, ...] = ()
     disruption_mode: DisruptionMode = "single"
     priority_class_name: str | None = None
@@ -137,7 +137,7 @@ class Workload(KubeObject):
 
     api_version: str = "scheduling.k8s.io/v1beta1"
     kind: str = "Workload"
-    spec: WorkloadSpec = shared(WorkloadSpec())
+    spec: WorkloadSpec = shared(WorkloadSpec)
 
 
 class WorkloadTemplateReference(KubeModel):
@@ -182,8 +182,8 @@ class PodGroup(KubeObject):
 
     api_version: str = "scheduling.k8s.io/v1beta1"
     kind: str = "PodGroup"
-    spec: PodGroupSpec = shared(PodGroupSpec())
-    status: PodGroupStatus = shared(PodGroupStatus())
+    spec: PodGroupSpec = shared(PodGroupSpec)
+    status: PodGroupStatus = shared(PodGroupStatus)
 
 
 class CompositePodGroup(KubeObject):
@@ -191,5 +191,5 @@ class CompositePodGroup(KubeObject):
 
     api_version: str = "scheduling.k8s.io/v1alpha3"
     kind: str = "CompositePodGroup"
-    spec: CompositePodGroupSpec = shared(CompositePodGroupSpec())
-    status: PodGroupStatus = shared(PodGroupStatus())
+    spec: CompositePodGroupSpec = shared(CompositePodGroupSpec)
+    status: PodGroupStatus = shared(PodGroupStatus)

@@ -90,8 +90,8 @@ class PersistentVolume(KubeObject):
 
     api_version: str = "v1"
     kind: str = "PersistentVolume"
-    spec: PersistentVolumeSpec = shared(PersistentVolumeSpec())
-    status: PersistentVolumeStatus = shared(PersistentVolumeStatus())
+    spec: PersistentVolumeSpec = shared(PersistentVolumeSpec)
+    status: PersistentVolumeStatus = shared(PersistentVolumeStatus)
 
 
 class PersistentVolumeClaimStatus(KubeModel):
@@ -107,8 +107,8 @@ class PersistentVolumeClaim(KubeObject):
 
     api_version: str = "v1"
     kind: str = "PersistentVolumeClaim"
-    spec: PersistentVolumeClaimSpec = shared(PersistentVolumeClaimSpec())
-    status: Annotated[PersistentVolumeClaimStatus, interned()] = shared(PersistentVolumeClaimStatus())
+    spec: PersistentVolumeClaimSpec = shared(PersistentVolumeClaimSpec)
+    status: Annotated[PersistentVolumeClaimStatus, interned()] = shared(PersistentVolumeClaimStatus)
 
 
 class TopologySelectorLabelRequirement(KubeModel):
@@ -229,7 +229,7 @@ class CSINode(KubeObject):
 
     api_version: str = "storage.k8s.io/v1"
     kind: str = "CSINode"
-    spec: CSINodeSpec = shared(CSINodeSpec())
+    spec: CSINodeSpec = shared(CSINodeSpec)
 
 
 class CSIDriverSpec(KubeModel):
@@ -247,7 +247,7 @@ class CSIDriver(KubeObject):
 
     api_version: str = "storage.k8s.io/v1"
     kind: str = "CSIDriver"
-    spec: CSIDriverSpec = shared(CSIDriverSpec())
+    spec: CSIDriverSpec = shared(CSIDriverSpec)
 
 
 class CSIStorageCapacity(KubeObject):
@@ -273,7 +273,7 @@ class VolumeAttachmentSpec(KubeModel):
 
     attacher: str = ""
     node_name: str = ""
-    source: VolumeAttachmentSource = shared(VolumeAttachmentSource())
+    source: VolumeAttachmentSource = shared(VolumeAttachmentSource)
 
 
 class VolumeAttachmentStatus(KubeModel):
@@ -289,5 +289,5 @@ class VolumeAttachment(KubeObject):
 
     api_version: str = "storage.k8s.io/v1"
     kind: str = "VolumeAttachment"
-    spec: VolumeAttachmentSpec = shared(VolumeAttachmentSpec())
-    status: VolumeAttachmentStatus = shared(VolumeAttachmentStatus())
+    spec: VolumeAttachmentSpec = shared(VolumeAttachmentSpec)
+    status: VolumeAttachmentStatus = shared(VolumeAttachmentStatus)

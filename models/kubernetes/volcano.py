@@ -70,8 +70,8 @@ class VolcanoPodGroup(CustomResource):
 
     api_version: str = "scheduling.volcano.sh/v1beta1"
     kind: str = "PodGroup"
-    spec: VolcanoGroupSpec = shared(VolcanoGroupSpec())
-    status: VolcanoGroupStatus = shared(VolcanoGroupStatus())
+    spec: VolcanoGroupSpec = shared(VolcanoGroupSpec)
+    status: VolcanoGroupStatus = shared(VolcanoGroupStatus)
 
 
 class PartitionPolicy(CustomPart):
@@ -145,7 +145,7 @@ class VolcanoJobState(CustomPart):
 class VolcanoJobStatus(CustomPart):
     """The status of a Job."""
 
-    state: VolcanoJobState = shared(VolcanoJobState())
+    state: VolcanoJobState = shared(VolcanoJobState)
     retry_count: Count = 0
 
 
@@ -154,8 +154,8 @@ class VolcanoJob(CustomResource):
 
     api_version: str = "batch.volcano.sh/v1alpha1"
     kind: str = "Job"
-    spec: VolcanoJobSpec = shared(VolcanoJobSpec())
-    status: VolcanoJobStatus = shared(VolcanoJobStatus())
+    spec: VolcanoJobSpec = shared(VolcanoJobSpec)
+    status: VolcanoJobStatus = shared(VolcanoJobStatus)
 
 
 class ExactMatch(CustomPart):
@@ -228,7 +228,7 @@ class VolcanoQueueSpec(CustomPart):
 
     parent: str = ""
     capability: dict[str, AmountField] = Field(default_factory=dict)
-    guarantee: QueueGuarantee = shared(QueueGuarantee())
+    guarantee: QueueGuarantee = shared(QueueGuarantee)
 
 
 class VolcanoQueueStatus(CustomPart):
@@ -242,5 +242,5 @@ class VolcanoQueue(ClusterResource):
 
     api_version: str = "scheduling.volcano.sh/v1beta1"
     kind: str = "Queue"
-    spec: VolcanoQueueSpec = shared(VolcanoQueueSpec())
-    status: VolcanoQueueStatus = shared(VolcanoQueueStatus())
+    spec: VolcanoQueueSpec = shared(VolcanoQueueSpec)
+    status: VolcanoQueueStatus = shared(VolcanoQueueStatus)

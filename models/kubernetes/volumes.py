@@ -22,7 +22,7 @@ class PersistentVolumeClaimSpec(KubeModel):
 
     access_modes: Texts = ()
     selector: LabelSelector | None = None
-    resources: Annotated[VolumeResources, interned()] = shared(VolumeResources())
+    resources: Annotated[VolumeResources, interned()] = shared(VolumeResources)
     volume_name: str | None = None
     storage_class_name: str | None = None
     volume_mode: str = "Filesystem"
@@ -32,8 +32,8 @@ class PersistentVolumeClaimSpec(KubeModel):
 class PersistentVolumeClaimTemplate(KubeModel):
     """The claim that is made for an ephemeral volume."""
 
-    metadata: ObjectMeta = shared(ObjectMeta())
-    spec: PersistentVolumeClaimSpec = shared(PersistentVolumeClaimSpec())
+    metadata: ObjectMeta = shared(ObjectMeta)
+    spec: PersistentVolumeClaimSpec = shared(PersistentVolumeClaimSpec)
 
 
 class EphemeralVolumeSource(KubeModel):
