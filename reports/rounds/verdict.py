@@ -147,7 +147,8 @@ def _compare_plans(given: Plan, other: Plan, name: str) -> str:
         if given_tier.value != other_tier.value:
             relation = "ahead of" if given.vector() < other.vector() else "behind"
             values = f"{given_tier.value} against {other_tier.value}"
-            return f"The given plan is {relation} {name} in {tier_text(given_tier.name)}: {values}."
+            plan = "The given plan" if given.stats.admissible else "The given plan, which is not admissible,"
+            return f"{plan} is {relation} {name} in {tier_text(given_tier.name)}: {values}."
     return f"The given plan equals {name} in every objective."
 
 

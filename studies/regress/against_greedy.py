@@ -31,11 +31,12 @@ def against_greedy(solved: SolvedSuite, scheduler: str) -> AgainstGreedy:
         own, greedy = samples.get(scheduler), samples.get("greedy")
         if own is None or greedy is None:
             continue
-        # Pods that are placed by evictions which no plan may make are no gain.
-        difference = None if own.admissible else _difference(round_, own, greedy, [ALL_VICTIMS])
-        if difference is None or not difference.is_worse or own.counts_as_greedy:
-            objective = [tier.name for tier in own.tiers if tier.name not in SUITE_TIERS]
-            difference = _difference(round_, own, greedy, objective)
+        objective = [tier.name for tier in own.tiers if tier.name not in SUITE_TIERS]
+        difference = _difference(round_, own, greedy, objective)
+        if not (own.admissible or own.counts_as_greedy or (difference and difference.is_worse)):
+            # Pods that are placed by evictions which no plan may make are no gain.
+            victims = _difference(round_, own, greedy, [ALL_VICTIMS])
+            difference = victims if victims and victims.is_worse else difference
         if difference is None:
             n_equal += 1
             secondary = _difference(round_, own, greedy, SUITE_TIERS)

@@ -142,10 +142,19 @@ def test_check_fails_a_plan_whose_victim_has_become_protected():
 
 def test_given_plan_beyond_the_limits_is_reported_and_contradicts_no_bound():
     given = ks.solve(UNDER_PDB, limits=ANY, work_limit=2)
-    comparison = ks.compare(UNDER_PDB, placements=given, work_limit=2).comparison
+    compared = ks.compare(UNDER_PDB, placements=given, work_limit=2)
+    comparison = compared.comparison
+    assert "The given plan, which is not admissible, is ahead of the optimum" in str(compared)
     assert comparison.optimal.status == "OPTIMAL"
     assert not comparison.given.stats.admissible
     assert "exceeds the default limits: PodDisruptionBudget default/db" in comparison.given.notes[-1]
+
+
+def test_fit_names_the_limit_that_holds_a_copy_back():
+    pods = VICTIM.on("a"), high.named("member").member("job"), ks.group("job", gang=1)
+    full = cluster(node("a", cpu="1"), *pods, budget("db", app="db", allowed=0), release="1.34")
+    fitted = ks.fit(full, "member", evict=True)
+    assert "PDB default/db is violated further" in " ".join(str(fitted).split())
 
 
 def test_why_names_the_limit_in_its_conflict():
