@@ -10,30 +10,8 @@ import sys
 import click
 
 from kubestow import __version__
-from kubestow.commands.apply_plan import apply_plan
-from kubestow.commands.check import check
-from kubestow.commands.compare import compare
-from kubestow.commands.drain import drain
-from kubestow.commands.explain import explain
-from kubestow.commands.exporter import exporter
-from kubestow.commands.fit import fit
-from kubestow.commands.generate import generate
 from kubestow.commands.group import Cli
-from kubestow.commands.instances import instances
 from kubestow.commands.plugin import PLUGIN, completions
-from kubestow.commands.provision import provision
-from kubestow.commands.queue import hints, queue
-from kubestow.commands.rebalance import rebalance
-from kubestow.commands.regress import regress
-from kubestow.commands.report import report
-from kubestow.commands.simulate import simulate
-from kubestow.commands.snapshot import take
-from kubestow.commands.solve import solve
-from kubestow.commands.study import study
-from kubestow.commands.study_report import study_report
-from kubestow.commands.suggest import suggest
-from kubestow.commands.trace import trace
-from kubestow.commands.what_if import what_if
 
 
 def _compile_search(ctx: click.Context, _: click.Parameter, is_given: bool) -> None:
@@ -105,13 +83,15 @@ def version() -> None:
     click.echo(f"kubestow {__version__} (ortools {of('ortools')}, Python {python_version()})")
 
 
-main.add_section("Schedule", solve, compare)
-main.add_section("Diagnose pending pods", explain, suggest, trace)
-main.add_section("Plan capacity and moves", fit, what_if, provision, drain, rebalance)
-main.add_section("Verify and apply", check, apply_plan)
-main.add_section("Share and monitor", take, report, exporter)
-main.add_section("Run experiments", study, study_report, generate, regress, simulate, queue, hints)
-main.add_section("About", instances, version)
+main.add_section("Schedule", "solve", "compare")
+main.add_section("Diagnose pending pods", "explain", "suggest", "trace")
+main.add_section("Plan capacity and moves", "fit", "what-if", "provision", "drain", "rebalance")
+main.add_section("Verify and apply", "check", "apply-plan")
+main.add_section("Share and monitor", "snapshot", "report", "exporter")
+main.add_section(
+    "Run experiments", "study", "study-report", "generate", "regress", "simulate", "queue", "hints"
+)
+main.add_section("About", "instances", "version")
 
 
 def plugin() -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import gc
 import os
 import signal
+import sys
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -44,6 +45,9 @@ def complete_plugin() -> None:
 def _prepare_process() -> None:
     _handle_signals()
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # its threads would compete with those of the search
+    os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "true")  # finding them reads every package's metadata
+    if sys.platform != "win32":
+        sys.setdlopenflags(os.RTLD_LAZY)  # OR-Tools' libraries have far more functions than a run calls
     # By default, garbage collections take a tenth of the time. The first one waits until after the imports.
     gc.set_threshold(400_000)
     gc.callbacks.append(lambda *_: gc.set_threshold(20_000, 10, 20))

@@ -10,7 +10,7 @@ from ..models.errors import InputError, KubestowError
 from ..models.extensions import recorded_extensions
 from ..models.moves import conditions_to_accept
 from ..models.plan_model import VerdictCondition
-from ..planners.apply.deferred import admission_conditions, deferral, deferred_pods
+from ..outcomes.applying.deferred import admission_conditions, deferral, deferred_pods
 from ..planners.apply.move_reading import moves_in
 from ..planners.apply.move_script import move_script
 from ..planners.apply.operations import Steering, operations_of

@@ -243,7 +243,7 @@ class Solution(Result):
         InputError
             If the plan cannot be applied, for example because its pods have no uids.
         """
-        from ..planners.apply.deferred import admission_conditions
+        from ..outcomes.applying.deferred import admission_conditions
         from ..planners.apply.reading import refuse, require_unconditional
         from ..planners.apply.requests import requests_of
         from ..planners.apply.shell import comment

@@ -21,13 +21,10 @@ from ..comparison.harm.notes import rights_notes, shortfall_notes, victim_notes
 from ..comparison.harm.preemptions import Preemptions
 from ..comparison.harm.shortfall import losses_to
 from ..diagnosis.causes.evidence import contradictions, observations, scheduler_faults
-from ..diagnosis.causes.root_cause import root_cause
-from ..diagnosis.causes.summary import cause_of_pod, pending_summary
 from ..models.conditions import claim_conditions, conditions_of
 from ..models.errors import KubestowError
 from ..models.eviction_limits import PodSelector
 from ..models.lifecycle.missing_claims import CLAIMS_NOT_CREATED
-from ..models.moves import MoveOptions
 from ..models.other_systems import baseline_notes
 from ..models.plan_model import VerdictCondition
 from ..reports.diagnosis.evidence import contradiction_notes
@@ -36,8 +33,6 @@ from ..runtime.deadline import NEVER, Deadline
 from ..solver.failures import collecting_errors
 from ..solver.proofs.certifier import certify
 from .arguments import require_integer, require_string
-from .builders.pods import PodBuilder
-from .checks import with_defaults_and_priority
 from .clusters import Cluster, Instance, cluster_from, planner_cluster, release, weighted
 from .notes import conditions_on, dict_with_notes, with_notes_and_conditions
 from .observer import observer, progress_arguments
@@ -52,12 +47,14 @@ if TYPE_CHECKING:
     from ..models.inputs.placements import Placements
     from ..models.kubernetes.kube_version import KubeVersion
     from ..models.kubernetes.pod import Pod
+    from ..models.moves import MoveOptions
     from ..models.pending import PendingCause
     from ..models.plan import Comparison, Plan, Upgrade
     from ..models.snapshot import Snapshot
     from ..outcomes.outcome import SolvedRound
     from ..solver.options import ProgressCallback, SolveOptions
     from ..studies.external import ExternalScheduler, SchedulerFunction
+    from .builders.pods import PodBuilder
     from .extension_blocks import ExtensionBlock
 
 _PENDING_SECONDS: Final = 10.0
@@ -163,7 +160,7 @@ def greedy(
 
 def _explanation(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> dict[str, Any]:
     """Return a plan's preconditions, root causes, broken gangs and notes."""
-    from ..planners.apply.preconditions import with_preconditions
+    from ..outcomes.applying.preconditions import with_preconditions
 
     plan, causes = with_preconditions(solved.plan, solved.cluster), _causes(solved, deadline=deadline)
     preemptions = Preemptions.of_plan(solved.cluster, plan)
@@ -259,6 +256,7 @@ def compare(
     scheduler, scheduler_timeout
         In place of `placements`, a scheduler to run, as in `Study`.
     """
+    from ..models.moves import MoveOptions
     from ..planners.rebalance.reschedule import compare_rescheduled
 
     options = replace(search_options(search, one_round=True), certifier=certify)
@@ -323,7 +321,7 @@ def _compare_schedulers(
 ) -> Comparison:
     """Compare the optimal plan with kube-scheduler's, and with another scheduler's `placements` if given."""
     from ..comparison.compare import compare as compare_both
-    from ..planners.apply.preconditions import with_preconditions
+    from ..outcomes.applying.preconditions import with_preconditions
 
     return compare_both(
         snapshot,
@@ -456,6 +454,8 @@ def explain(
     alone : bool
         Whether the pod is tried before all others instead of at its turn.
     """
+    from ..diagnosis.causes.root_cause import root_cause
+    from ..diagnosis.causes.summary import cause_of_pod
     from ..diagnosis.trace import explain as explain_pod
     from ..instances.notes.missing_kinds import missing_kinds_for_pod
 
@@ -499,6 +499,7 @@ def pending(
 
     `search` is as in `solve`, but the time limit is 10 seconds by default.
     """
+    from ..diagnosis.causes.summary import pending_summary
     from ..planners.suggest.fixes import with_fixes
 
     search.setdefault("time_limit", _PENDING_SECONDS)
@@ -547,6 +548,8 @@ def fit(
     from ..models.lifecycle.pod_factory import PodFactory
     from ..planners.fit.copies import FitOptions
     from ..planners.fit.copies import fit as fit_copies
+    from .builders.pods import PodBuilder
+    from .checks import with_defaults_and_priority
 
     if most is not None:
         require_integer("most", most, 1)

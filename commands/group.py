@@ -9,9 +9,11 @@ import os
 import signal
 import sys
 import threading
+from collections import UserDict
 from contextlib import contextmanager, suppress
+from importlib import import_module
 from io import BufferedWriter, RawIOBase, TextIOWrapper, UnsupportedOperation
-from typing import TYPE_CHECKING, Any, Final, NoReturn, TextIO
+from typing import TYPE_CHECKING, Any, Final, NoReturn, TextIO, cast
 
 import click
 
@@ -28,6 +30,19 @@ BUG: Final = 70  # EX_SOFTWARE of sysexits.h
 INTERRUPTED: Final = 130  # 128 + SIGINT, as shells report it
 BROKEN_PIPE: Final = 141  # 128 + SIGPIPE
 
+_MODULES: Final = {"hints": "queue"}  # the commands that share a module with another
+
+
+class _Commands(UserDict[str, Any]):
+    """Commands by name. An entry is None until its first use, which imports the module of that name."""
+
+    def __getitem__(self, name: str) -> click.Command:
+        if self.data[name] is None:
+            module = import_module(f"..{_MODULES.get(name, name).replace('-', '_')}", __name__)
+            commands = (each for each in vars(module).values() if isinstance(each, click.Command))
+            self.data[name] = next(each for each in commands if each.name == name)
+        return cast("click.Command", self.data[name])
+
 
 class Cli(CommandGroup):
     """The group of all commands, whose errors become exit codes."""
@@ -37,18 +52,19 @@ class Cli(CommandGroup):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self._sections: dict[str, tuple[click.Command, ...]] = {}
+        self.commands = _Commands()
+        self._sections: dict[str, tuple[str, ...]] = {}
 
-    def add_section(self, title: str, *commands: click.Command) -> None:
+    def add_section(self, title: str, *names: str) -> None:
         """Add commands that the help lists under one heading."""
-        self._sections[title] = commands
-        for command in commands:
-            self.add_command(command)
+        self._sections[title] = names
+        self.commands.update(dict.fromkeys(set(names) - self.commands.keys()))  # type: ignore[arg-type]
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """List the commands by task, with their full summaries."""
         width = max(map(len, self.commands), default=0)
-        for title, commands in self._sections.items():
+        for title, names in self._sections.items():
+            commands = (self.commands[name] for name in names)
             with formatter.section(title):
                 formatter.write_dl(
                     [(f"{c.name:{width}}", c.get_short_help_str(sys.maxsize)) for c in commands]

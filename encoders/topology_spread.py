@@ -33,6 +33,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ..framework.definitions import names
+from ..framework.definitions.arrays import distinct
 from ..framework.rules.spread import (
     SpreadConstraint,
     eligible_nodes,
@@ -272,9 +273,9 @@ def _eligible_domains(
     The existing domains come first. `exists` marks the nodes that need not be bought.
     """
     counted = eligible & (domain_of >= 0)
-    existing = np.unique(domain_of[counted & exists])
-    purchasable = np.setdiff1d(domain_of[counted], existing)
-    return (*existing.tolist(), *purchasable.tolist()), len(existing)
+    existing = distinct(domain_of[counted & exists])
+    purchasable = sorted({*distinct(domain_of[counted]).tolist()} - {*existing.tolist()})
+    return (*existing.tolist(), *purchasable), len(existing)
 
 
 def _matching_pods(
@@ -320,7 +321,7 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
         for variable in ctx.placed(group.carriers, unlabelled).variables:
             ctx.model.add(variable == 0)
         min_count = Terms() if group.minimum_is_zero else _add_min_count(ctx, group, label)
-        reachable = {int(d) for c in group.carriers for d in np.unique(group.domain_of[c.mask]) if d >= 0}
+        reachable = {int(d) for c in group.carriers for d in distinct(group.domain_of[c.mask]) if d >= 0}
         for domain in sorted(reachable):
             bound_by = group.carriers_in(ctx, domain, stricter_groups)
             _skew_rows(ctx, group, domain, bound_by, min_count, f"skew[{label}/{domain}]")

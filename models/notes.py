@@ -14,6 +14,9 @@ STAND_IN: Final = "greedy is kube-scheduler's algorithm, not"
 BROKEN_GANGS: Final = "takes running gangs below their minCount"
 """Identifies the note on the gangs that a plan breaks."""
 
+APPLYING_PREFERENCES: Final = "apply the pods' preferences"
+"""How a note names the search for preferences, if there was no time for it."""
+
 
 class Note(str):
     """A note's text with its kind. Documents keep only the text.

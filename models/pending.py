@@ -255,6 +255,7 @@ class PendingCause(SparseModel):
     if they were proven.
     """
 
+    sentence_field = "text"
     omitted_if_none = ("remedy", "fact", "details", "fixes", "unconfirmed", "unconfirmed_first", "conflict")
 
     kind: CauseKind

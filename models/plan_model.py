@@ -62,6 +62,9 @@ class PlanModel(BaseModel):
         frozen=True, alias_generator=to_camel, populate_by_name=True, extra="ignore", defer_build=True
     )
 
+    sentence_field: ClassVar[str | None] = None
+    """In a part that has a `fact` and a `remedy`, the field for that fact's sentence."""
+
 
 class SparseModel(PlanModel):
     """Part of a document with fields that are written only if they are set."""

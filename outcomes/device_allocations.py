@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ..framework.dra.allocation import allocation_from_document
-from ..framework.dra.checker import NewAllocation, faults
 from ..framework.dra.extended import claim_for, served_resources
 from ..framework.dra.index import device_index
 from .apply import generated_claim_key
@@ -71,6 +70,8 @@ def device_errors(
     """
     if end.claims is None or not chosen:
         return
+    from ..framework.dra.checker import NewAllocation, faults
+
     existing = {key: a for key, a in end.claims.allocations.items() if key not in chosen}
     new = []
     for key, allocation in sorted(chosen.items()):

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 from ..framework.dra.index import claim_keys
 from ..framework.rules.composites import Composite
 from ..framework.rules.spread import fallen_back_constraints
-from ..framework.runs.diagnosis import Diagnosis, diagnose
 from ..framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes
 from ..framework.state.state import State
 from ..models.conditions import conditions_of
@@ -194,11 +193,15 @@ def _unschedulable(
 ) -> tuple[Unschedulable, ...]:
     """Explain each unscheduled pod, diagnosing equivalent pods once. This adds nominations to `end`."""
     nominate_waiting(outcome, end)
+    if not (pods := list(unscheduled_pods(cluster, outcome))):
+        return ()
+    from ..framework.runs.diagnosis import Diagnosis, diagnose
+
     if deadline < NEVER:
         deadline = max(deadline, Deadline(peek_clock() + _MIN_DIAGNOSIS_SECONDS))
     diagnoses: dict[Hashable, Diagnosis] = {}
     entries = []
-    for i, reason_key in unscheduled_pods(cluster, outcome):
+    for i, reason_key in pods:
         if reason_key not in diagnoses:
             is_late = deadline < NEVER and peek_clock() > deadline.at
             diagnoses[reason_key] = Diagnosis(NOT_DIAGNOSED) if is_late else diagnose(cluster, end, i)

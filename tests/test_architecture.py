@@ -244,6 +244,18 @@ def test_importing_checker_loads_no_solver():
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
+def test_solving_a_round_imports_no_further_command():
+    code = (
+        "import atexit, sys; from kubestow.entry import main; sys.argv[1:] = ['solve', '-q'];"
+        "atexit.register(lambda: print(*sys.modules, file=sys.stderr)); main()"
+    )
+    loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stderr
+    extras = ("planners", "simulation", "studies", "diagnosis.why", "commands.drain")
+    unneeded = (*(f"kubestow.{name}" for name in extras), "numba", "pandas", "scipy")
+    assert "kubestow.solver.round" in loaded.split()
+    assert [name for name in loaded.split() if name.startswith(unneeded)] == []
+
+
 VERIFIERS = {
     "Certificates of rounds": ("certificates.knapsacks.verifier", "certificates.pools.verifier"),
     "Certificates of planners": ("certificates.node_choice.verifier",),

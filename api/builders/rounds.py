@@ -18,7 +18,6 @@ from ...models.snapshot import OBJECT_FIELDS, Snapshot
 from ...models.validation.reading import read
 from ...reports.files.yaml_text import yaml_text
 from .nodes import NodeBuilder
-from .pods import PodBuilder
 from .policies import BudgetBuilder
 from .values import NOW, Document
 
@@ -94,6 +93,8 @@ def manifest(snapshot: Snapshot) -> str:
 
 
 def _flatten(objects: Iterable[Any]) -> Iterator[Any]:
+    from .pods import PodBuilder
+
     for item in objects:
         if isinstance(item, PodBuilder):
             yield from item.build_all()

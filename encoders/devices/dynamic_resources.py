@@ -27,7 +27,6 @@ from ...models import tiers
 from ...runtime.checkpoints import with_checkpoints
 from ..family import Family
 from ..terms import Terms
-from .assignment import assign_devices, forbid_admin_reuse
 from .capacity import add_device_capacities
 from .order import couplings, may_deallocate, order_sensitive
 from .variables import DeviceVariables
@@ -98,6 +97,8 @@ class _ClaimEncoder:
 
     def add_private_claims(self) -> None:
         """Choose devices for the private claims of each class on each node."""
+        from .assignment import assign_devices, forbid_admin_reuse
+
         ctx, devices = self._ctx, self._devices
         for cls in ctx.problem.classes:
             if cls.pod in devices.blocked:  # one of its claims does not exist
@@ -140,6 +141,8 @@ class _ClaimEncoder:
 
         The claim can be allocated only for a node that receives a pod of `classes`, its users.
         """
+        from .assignment import assign_devices, forbid_admin_reuse
+
         ctx = self._ctx
         allocated: dict[int, cp_model.IntVar] = {}
         spec = self._devices.spec(key)

@@ -38,7 +38,6 @@ from ..rules.groups import Group
 from ..state.moves import Bind, Deallocate, Leave, Mark, Move
 from ..state.state import State
 from ..workload.composite_rules import gaining_groups_have_quorum
-from ..workload.cycle import schedule_group
 from ..workload.units import group_in_cycle, initial_state, scheduling_units
 
 if TYPE_CHECKING:
@@ -198,6 +197,8 @@ class _GreedyRun:
 
     def _try_group(self, group: Group, victims: dict[int, int]) -> None:
         """Run a group's cycle, unless it has just failed and nothing has changed since."""
+        from ..workload.cycle import schedule_group
+
         state = self._state
         key = (~group.index, state.version, state.nominations_version)  # negative, unlike a pod's key
         if key in self._failed_attempts:

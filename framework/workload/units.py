@@ -11,7 +11,6 @@ from ..index.queue_order import queue_key
 from ..rules.composites import tree_of
 from ..rules.groups import Group, group_of, groups
 from ..state.state import State
-from .variant_selection import variant_for
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -37,6 +36,8 @@ def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
         return tree
     if group is None:
         return None
+    from .variant_selection import variant_for
+
     # A group that cannot be placed in any state is rejected as a unit, even if it has no group cycle.
     is_blocked = group.waiting_reason is not None
     return group if is_blocked or variant_for(cluster, i).applies(group) else None

@@ -37,12 +37,10 @@ from ..kubernetes.resource_api import ResourceClaim
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..snapshot import Snapshot
-from .admission_plugins import AdmissionPlugins
 from .adoption import is_adopted
 from .daemon_sets import daemon_spec, eligibility
 from .daemons import is_daemon, pinned_to, target_node
 from .exclusive_domains import exclusive_group, following_its_group
-from .injected import with_injected
 from .limit_ranges import claim_violations, range_violations, with_default_resources
 from .new_claims import with_resource_claims, with_volume_claims
 from .new_volumes import with_new_volumes
@@ -130,6 +128,8 @@ class PodFactory:
     """Creates pods and their claims for one snapshot; `result` returns the snapshot with them."""
 
     def __init__(self, snapshot: Snapshot) -> None:
+        from .admission_plugins import AdmissionPlugins
+
         self._snapshot = snapshot
         self.owners = Owners(snapshot)
         self._plugins = AdmissionPlugins(snapshot, self.owners)
@@ -221,6 +221,8 @@ class PodFactory:
 
     def _with_webhook_changes(self, pod: Pod, sibling: Pod) -> Pod:
         """Give a pod what its sibling has beyond the sibling's template."""
+        from .injected import with_injected
+
         owner, template = self.owners.of(sibling), self.owners.template(sibling)
         if owner is None or template is None:
             return pod

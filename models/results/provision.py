@@ -74,6 +74,7 @@ class OfferRefusal(PlanModel):
 class NodeRepair(PlanModel):
     """Existing nodes that, but for an issue, would take a pod that needs a purchase or stays pending."""
 
+    sentence_field = "text"
     nodes: tuple[str, ...]
     text: str = ""
     remedy: str = ""

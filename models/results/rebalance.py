@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import Literal
 
 from ..certificate import Certificate, Premises
 from ..moves import Move, MoveStep
@@ -15,9 +15,6 @@ MoveGoal = Literal["admit", "free-nodes", "cheapest", "spread", "pack", "skew"]
 """The goal of the moves (docs/rebalance.md)."""
 
 GOALS: tuple[MoveGoal, ...] = ("admit", "free-nodes", "cheapest", "spread", "pack", "skew")
-
-APPLYING_PREFERENCES: Final = "apply the pods' preferences"
-"""How a note names the search for preferences, if there was no time for it."""
 
 
 class Unmovable(PlanModel):
@@ -32,6 +29,7 @@ class Unmovable(PlanModel):
 class KeptNode(SparseModel):
     """A reason why a node that is not protected stays in use, and any option or change that lifts it."""
 
+    sentence_field = "reason"
     omitted_if_none = ("fact",)
 
     node: str

@@ -60,6 +60,7 @@ class Suggestions(SparseModel):
     `violations` are the evictions against a PDB by which the subject is placed without a change.
     """
 
+    sentence_field = "cause"
     omitted_if_none = ("fact", "violations")
 
     subject: str

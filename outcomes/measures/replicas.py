@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from ...framework.definitions.arrays import distinct
 from ...framework.index.caches import Dependency, cached
 from ...framework.rules.groups import groups
 from ...models.kubernetes.node import ZONE
@@ -78,7 +79,7 @@ def exposure_on(
 ) -> Exposure:
     """Return `exposure_of`, given the node of each pod in place of the states."""
     names, workload_of, _ = workloads(cluster)
-    changed = np.unique(workload_of[np.fromiter(placed, np.int64)])
+    changed = distinct(workload_of[np.fromiter(placed, np.int64)])
     changed = changed[changed >= 0]
     counts, node, zone = _only_domains(cluster, node_of)
     is_exposed: Bools = (counts > 1) & ((node >= 0) | (zone >= 0))
@@ -116,7 +117,7 @@ def doubled_replicas(cluster: Cluster, state: State) -> int:
     """Count the replicas beyond the first of their workload on each node."""
     workload_of = workloads(cluster).workload_of
     replicas = np.flatnonzero((workload_of >= 0) & (state.node_of >= 0))
-    return len(replicas) - len(np.unique(workload_of[replicas] * cluster.n_nodes + state.node_of[replicas]))
+    return len(replicas) - len(distinct(workload_of[replicas] * cluster.n_nodes + state.node_of[replicas]))
 
 
 def _only_domains(cluster: Cluster, node_of: NodeOfPod) -> tuple[Ints, Ints, Ints]:

@@ -25,6 +25,7 @@ from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
 from ...models.results.rebalance import Rebalance
+from ...outcomes.applying.preconditions import preconditions
 from ...outcomes.node_conditions import hazards_without_steering
 from ...runtime.checkpoints import with_checkpoints
 from ...runtime.deadline import NEVER, Deadline, OutOfTime
@@ -39,7 +40,6 @@ from .free_moves import tolerates_cordons, unsteered_workloads
 from .move_reading import moves_of
 from .operations import can_recreate_with_gate
 from .ordering import one_at_a_time, pods_by_step_name, workload_of
-from .preconditions import preconditions
 from .reading import NO_UIDS
 from .unsteered import describe_deviation
 

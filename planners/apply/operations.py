@@ -34,7 +34,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS, UNKNOWN_KIND
-from .deferred import deferral
+from ...outcomes.applying.deferred import deferral
 from .ordering import in_creation_order, one_at_a_time, pods_by_step_name, workload_of
 
 if TYPE_CHECKING:

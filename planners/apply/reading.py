@@ -11,7 +11,7 @@ from ...instances.stored_results import read_result
 from ...models.errors import InputError
 from ...models.plan import Plan
 from ...models.validation.creation.names import label_name_error, subdomain_error
-from .deferred import deferred_pods
+from ...outcomes.applying.deferred import deferred_pods
 from .shell import node_facts
 
 if TYPE_CHECKING:

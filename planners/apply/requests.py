@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
+from ...outcomes.applying.deferred import deferred_pods
 from .claims import Claims
-from .deferred import deferred_pods
 from .forms import status_patch, wait_request
 from .places import Place
 from .request import Request

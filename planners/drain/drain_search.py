@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ...models.results.rebalance import APPLYING_PREFERENCES
+from ...models.notes import APPLYING_PREFERENCES
 from ...runtime.deadline import peek_clock
 from ...runtime.interruption import SPENT_SHARE, Interruption
 from ...runtime.interrupts import run_to_the_end

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ...models.results.rebalance import APPLYING_PREFERENCES
+from ...models.notes import APPLYING_PREFERENCES
 from ...runtime.timetable import is_quick, pass_seconds, preference_seconds
 from .decoding import in_batches
 from .separation import separated

@@ -1,15 +1,20 @@
 """Put advice into words. Only a change that was tried on the whole question is called a fix."""
 
+from __future__ import annotations
+
 from collections import Counter
-from collections.abc import Iterable, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ...models.fix_ranking import Concession, concession_of
 from ...models.inputs.step_costs import ADD_NODE, MOVE, REPAIR
-from ...models.pending import Fix, Manager, PendingCause, Stall, SuggestedStep
-from ...models.plan_model import VerdictCondition
-from ...models.results.drain import DrainFix
 from ..terminal.text import count, listed
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ...models.pending import Fix, Manager, PendingCause, Stall, SuggestedStep
+    from ...models.plan_model import VerdictCondition
+    from ...models.results.drain import DrainFix
 
 _MAX_STEPS: Final = 5
 CHECK: Final = "check (unconfirmed)"

@@ -10,9 +10,6 @@ from pydantic import BaseModel
 
 from ...models.inputs.step_costs import ROLLOUT, TOLERATION
 from ...models.pending import PendingCause, first_names
-from ...models.results.provision import NodeRepair
-from ...models.results.rebalance import KeptNode
-from ...models.results.suggest import Suggestions
 from .rules import RULES, SPECIAL_VALUES
 
 if TYPE_CHECKING:
@@ -24,13 +21,6 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_WORD_FIELDS: Final[dict[type, str]] = {
-    PendingCause: "text",
-    NodeRepair: "text",
-    KeptNode: "reason",
-    Suggestions: "cause",
-}
-"""The parts of documents that have a `fact` and a `remedy`, and the field for that fact's sentence."""
 _RULE_BY_KIND: Final = {TOLERATION: "taint", ROLLOUT: "short-group"}
 """For some kinds of steps, the rule whose remedy they carry out."""
 
@@ -45,12 +35,18 @@ def worded(part: T) -> T:
     return value  # type: ignore[no-any-return]
 
 
+def _sentence_field(model: type) -> str | None:
+    return getattr(model, "sentence_field", None)
+
+
 def _words(part: Any) -> dict[str, Any]:
-    if (field := _WORD_FIELDS.get(type(part))) is None:
+    if (field := _sentence_field(type(part))) is None:
         old = {name: getattr(part, name) for name in _fields_with_facts(part.__class__)}
         return {name: new for name in old if (new := worded(old[name])) != old[name]}
     if part.fact is None or getattr(part, field):
         return {}
+    from ...models.results.suggest import Suggestions
+
     if isinstance(part, Suggestions) and part.suggestions:  # only what no step does
         covered = {"node-issue", *_covered_rules(part.suggestions)}
         return {"remedy": remedy_of(part.fact, lambda each: each.rule in covered)}
@@ -78,7 +74,7 @@ def _fields_with_facts(model: type[BaseModel], outer: tuple[type, ...] = ()) -> 
         if not (isinstance(annotation, type) and issubclass(annotation, BaseModel)):
             return any(map(leads_to_fact, get_args(annotation)))
         is_new = annotation not in outer
-        return annotation in _WORD_FIELDS or (
+        return _sentence_field(annotation) is not None or (
             is_new and bool(_fields_with_facts(annotation, (*outer, model)))
         )
 

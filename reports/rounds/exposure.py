@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from ...models.results.rebalance import APPLYING_PREFERENCES
+from ...models.notes import APPLYING_PREFERENCES
 from ..terminal.output import section
 from ..terminal.text import count, listed
 

@@ -23,7 +23,6 @@ from ..terminal.output import section
 from ..terminal.page import UnlessCrowded
 from ..terminal.section import RowGroup
 from ..terminal.text import count, listed, unchecked_remark, without_node_counts
-from ..terminal.tiers import is_trivial, tiers_section
 from ..terminal.view import EVERYTHING, View
 from . import decisions
 from .conditions import baseline_lines, greedy_label
@@ -61,6 +60,8 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
         listings[:0] = [*decisions.placements(plan, view), decisions.evictions(plan, view)]
     parts.append(Listings([listings, [decisions.pending(plan, view)]]))
     if view.show_all:
+        from ..terminal.tiers import is_trivial, tiers_section
+
         parts += [
             *tiers_section([tier for tier in plan.tiers if not is_trivial(tier)]),
             *unscheduled_section(plan, view),

@@ -14,6 +14,7 @@ import numpy as np
 
 from ...encoders import volume_restrictions
 from ...encoders.linear_rules import custom_rows, plain_rows
+from ...framework.definitions.arrays import distinct
 from ...runtime.checkpoints import with_checkpoints
 from .capacities import device_demands, releasing_victim
 from .counters import DomainCounter, Rule
@@ -75,7 +76,7 @@ def _counters(model: ArrayModel, limit: DomainLimit) -> Iterator[DomainCounter]:
     """Yield a counter of local search for the domains of each capacity."""
     classes, capacities = np.flatnonzero(limit.amounts).tolist(), _capacities(model, limit)
     weights = dict(zip(classes, limit.amounts[classes].tolist(), strict=True))
-    for capacity in np.unique(capacities).tolist():
+    for capacity in distinct(capacities).tolist():
         key = model.keys.number(np.where(capacities[limit.domain] == capacity, limit.domain, -1))
         yield DomainCounter(
             Rule.CEILING, key, capacity, classes, classes, np.zeros(0, np.int64), weights=weights

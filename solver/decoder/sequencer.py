@@ -16,7 +16,6 @@ from ...outcomes.depth_first import DfsResult, Verdict
 from ..model.solution import EMPTY, Component
 from .context import GangTracker, OrderContext
 from .deferring import apply_with_retries
-from .dfs_order import DfsOrder
 from .greedy_order import GreedyOrder
 
 if TYPE_CHECKING:
@@ -124,6 +123,8 @@ class Sequencer:
         Claims are first deallocated as early as possible. If that finds no order, they may be deallocated at
         any step, because the allocator's choice for one claim can depend on another that is still allocated.
         """
+        from .dfs_order import DfsOrder
+
         result = DfsOrder(self.context, assignment, component, base, limit, deadline).run()
         if result.verdict is Verdict.FOUND:
             return replace(result, moves=(*moves, *result.moves))

@@ -18,6 +18,7 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ...encoders.linear import HIGHEST, LOWEST
+from ...framework.definitions.arrays import distinct
 from ..backends.sparse_rows import row_entry_positions
 
 if TYPE_CHECKING:
@@ -69,7 +70,7 @@ class Submodels:
         """Return the rows that contain any of the variables, as a term or as an enforcement literal."""
         terms, _ = row_entry_positions(self.columns.start, variables)
         literals, _ = row_entry_positions(self.literals.start, variables)
-        return np.unique(np.concatenate((self.columns.column[terms], self.literals.column[literals])))
+        return distinct(np.concatenate((self.columns.column[terms], self.literals.column[literals])))
 
     def violated_rows(self, rows: Ints | None = None) -> Ints:
         """Return the rows, of all or of the given ones, that are enforced and violated at the point."""

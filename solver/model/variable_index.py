@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...encoders.devices.variables import device_variables
+from ...framework.definitions.arrays import distinct
 from .device_solution import read_devices
 from .solution import Solution
 
@@ -42,7 +43,7 @@ class VariableIndex:
         self._unit = np.array(
             [-1] * len(context.counts) + [-1 if v.unit is None else v.unit for v in victims]
         )
-        self.nodes = np.unique(self.node[: len(context.counts)])
+        self.nodes = distinct(self.node[: len(context.counts)])
         # The linear expression of each tier: its variables, coefficients and constant.
         self._goals = {
             goal.name: (

@@ -25,7 +25,6 @@ from typing import TYPE_CHECKING, Final, TypeVar
 import numpy as np
 
 from ...runtime.deadline import peek_clock
-from .integer_programs import IntegerPrograms
 from .linear_master import LinearMaster
 from .pattern_master import PatternMaster
 from .program import build_program
@@ -39,6 +38,7 @@ if TYPE_CHECKING:
     from ..arrays.model import ArrayModel, Assignment
     from ..kernel.compiler import Kernel
     from ..kernel.tables import FloatMatrix
+    from .integer_programs import IntegerPrograms
     from .master import DualBound, Master
 
 _Form = TypeVar("_Form", LinearMaster, PatternMaster)
@@ -266,6 +266,8 @@ class NodeRelaxation:
     @cached_property
     def integer_programs(self) -> IntegerPrograms:
         """The integer programs, which start from a `solved_master`."""
+        from .integer_programs import IntegerPrograms
+
         return IntegerPrograms(self.model, self.program, self._seed)
 
     def _new_master(self, form: type[_Form], given: Sequence[int], start: Assignment) -> _Form:

@@ -26,7 +26,6 @@ from ..arrays.model import OUT
 from ..arrays.node_costs import known_node_costs, relative_costs
 from ..arrays.round_model import array_model
 from ..kernel.search_state import LOST_POINTS
-from ..local.search import empty_state
 from ..preferences.costs import preference_terms
 from ..preferences.guards import keep_squared_load
 from ..preferences.search import PreferenceSearch, kernel_for
@@ -75,6 +74,8 @@ def relocate(
             )
     if plan.prefer == "spread":
         keep_squared_load(terms)
+    from ..local.search import empty_state
+
     empty = empty_state(model, kernel)
     start = assignment_of(model, plan.outcome)
     greedy_nodes = np.array([baseline.get(pod, OUT) for cls in model.problem.classes for pod in cls.pods])

@@ -13,6 +13,7 @@ import numpy as np
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
+from ...framework.definitions.arrays import distinct
 from ...framework.index.caches import Dependency, cached
 from ...framework.rules.affinity_groups import matching_term_groups, term_groups, term_matcher
 from ...framework.rules.spread import constraints_of, count_matcher, eligible_nodes, group_key
@@ -145,7 +146,7 @@ class _TermBuilder:
             return
         matching, key = self._cluster.matched_pods(matcher), self.terms.key(term.topology_key)
         own_matches = matcher.weights_of(self._cluster.count_class_of[carriers])  # a pod counts itself
-        for limit in np.unique(own_matches).tolist():
+        for limit in distinct(own_matches).tolist():
             pods = carriers[own_matches == limit]
             self.terms.add_counter(PreferenceCounter(rule, key, limit, entry, weight, matching, pods))
         if rule is Rule.AFFINITY:
@@ -258,7 +259,7 @@ def _is_spread_by_profile(cluster: Cluster, pod: int) -> bool:
 
 def _members(number_of: Ints, pods: Ints) -> Sequence[Ints]:
     """Return the sorted members of each numbered set that contains one of some pods; -1 is no set."""
-    numbers = np.unique(number_of[pods])
+    numbers = distinct(number_of[pods])
     members = np.flatnonzero(np.isin(number_of, numbers[numbers >= 0]))
     start, values = group_by(number_of[members], members, int(number_of.max(initial=-1)) + 1)
     pods_by_set, ends = values.astype(np.int64), start.tolist()

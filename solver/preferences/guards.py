@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...framework.definitions.arrays import distinct
 from ...framework.rules.spread import count_matcher, eligible_nodes
 from ...outcomes.measures.skew import running_constraints
 from ..arrays.counters import NODE_KEY, Rule
@@ -39,7 +40,7 @@ def keep_total_skew(terms: PreferenceTerms) -> None:
 def keep_domains(terms: PreferenceTerms, label: str, pods: Ints, nodes: Ints) -> None:
     """Keep some pods in the domains of their nodes."""
     ids = terms.cluster.domains(label).ids
-    for domain in np.unique(ids[nodes]).tolist():
+    for domain in distinct(ids[nodes]).tolist():
         terms.add_penalty(CHANGED_DOMAINS, ids != domain, 1, pods[ids[nodes] == domain])
 
 
@@ -48,5 +49,5 @@ def keep_moved_memory(terms: PreferenceTerms, replacement_by_pod: Mapping[int, i
     cluster = terms.cluster
     kibibytes = cluster.usage[list(replacement_by_pod), cluster.resource_index["memory"]] // 1024
     replacements, everywhere = np.array(list(replacement_by_pod.values())), np.ones(cluster.n_nodes, np.bool_)
-    for amount in np.unique(kibibytes).tolist():
+    for amount in distinct(kibibytes).tolist():
         terms.add_penalty(MOVED_MEMORY, everywhere, min(amount, 2**31 - 1), replacements[kibibytes == amount])

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...framework.definitions.arrays import distinct
 from ..arrays.model import OUT, Assignment
 from ..kernel import search as tasks
 from ..kernel import search_state as columns
@@ -58,7 +59,7 @@ def _pairs(
         is_similar = (prices[in_use] == prices[node]) & (n_original[in_use] <= n_original[node])
         others = in_use[is_similar & (n_risky[in_use] < n_risky[node])]
         yield from ((other, node) for other in others[:_TRIALS_PER_NODE].tolist())
-    for node in np.unique(s.node[search.exposed_items()]).tolist():
+    for node in distinct(s.node[search.exposed_items()]).tolist():
         if is_optional[node]:
             others = closed[(prices[closed] == prices[node]) & (n_original[closed] >= n_original[node])]
             others = others[np.argsort(zones[others] == zones[node], kind="stable")]

@@ -26,7 +26,6 @@ import numpy as np
 from ...certificates.knapsacks.claims import signed_cost
 from ...certificates.pools.program import Row
 from ...certificates.pools.rounding import SCALE, Rounding, size_multiples, victims_in
-from ...certificates.pools.verifier import CaseVerifier, Verifier
 from ...models.certificate import POOLS_WITH_GROUPS, Case, Certificate
 from ...runtime.deadline import OutOfTime
 from ..bounds.lp_relaxation import solve_inequalities
@@ -34,6 +33,7 @@ from ..bounds.lp_relaxation import solve_inequalities
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ...certificates.pools.verifier import CaseVerifier, Verifier
     from ...framework.definitions.arrays import Ints
     from ...framework.index.cluster import Cluster
     from ...models.plan import Plan, Tier
@@ -92,6 +92,8 @@ def certificates_of(
 
 def _verifier_in_time(cluster: Cluster, deadline: Deadline) -> Verifier | None:
     """Return a verifier, or None if it cannot be built by the deadline."""
+    from ...certificates.pools.verifier import Verifier
+
     n_classes = len({cluster.pods[i].cls_ignoring_claims for i in cluster.pending})
     if deadline.remaining > _SECONDS_PER_PAIR * n_classes * cluster.n_nodes:
         with suppress(OutOfTime), deadline.enforced():

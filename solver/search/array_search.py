@@ -33,7 +33,6 @@ from ..decoder.decoding import apply_and_fill
 from ..kernel import relaxation as relaxation_kernel
 from ..kernel import search as search_kernel
 from ..kernel.compiler import Kernel, load_kernel, load_kernel_for_tiny_task
-from ..local.search import LocalSearch
 from ..node_relaxation.relaxation import NodeRelaxation
 from .scheduler import search_lock_released
 
@@ -45,6 +44,7 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools
     from ...outcomes.outcome import Outcome
     from ..decoder.deferring import Attempt
+    from ..local.search import LocalSearch
     from ..local.walk import Solution
     from ..options import SolveOptions
     from .incumbent import Incumbent
@@ -73,6 +73,8 @@ def new_local_search(
     problem: Problem, options: SolveOptions, deadline: Deadline, *, optional: bool = False
 ) -> LocalSearch | None:
     """Return a local search, or None if the round has no array model or the kernel is not ready."""
+    from ..local.search import LocalSearch
+
     kernel = load_kernel(search_kernel, deadline, optional=optional)
     if kernel is None or (model := array_model(problem)) is None:
         return None

@@ -25,7 +25,6 @@ from ...runtime.interrupts import run_interruptibly
 from ..backends.lp import new_interrupter
 from ..bounds.lp_relaxation import lp_bound
 from ..decoder.decoding import count_by_class
-from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, combinable_tiers
 from ..turns import has_wide_gap
 from .params import default_params
@@ -37,6 +36,7 @@ if TYPE_CHECKING:
 
     from ...framework.index.cluster import Cluster
     from ...runtime.deadline import Deadline
+    from ..lns.search import LargeNeighbourhoodSearch
     from ..options import SolveOptions
     from .state import SearchState
 
@@ -206,6 +206,8 @@ class Neighbourhoods(ModelMethod):
 
     @cached_property
     def _search(self) -> LargeNeighbourhoodSearch:
+        from ..lns.search import LargeNeighbourhoodSearch
+
         return LargeNeighbourhoodSearch(self.state.model, self.state.options)
 
     def applies(self, tier: int) -> bool:

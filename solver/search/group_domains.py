@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Final
 from ...framework.rules.groups import groups
 from ...models.tiers import kind_of
 from ...outcomes.bound import Source
-from .domain_relaxation import DomainRelaxation
 from .scheduler import Method
 
 if TYPE_CHECKING:
     from ...runtime.deadline import Deadline
+    from .domain_relaxation import DomainRelaxation
     from .state import SearchState
 
 # The method's weight in the scheduler (`Method.time_weight`) if all pending pods are in groups and no pod can
@@ -42,6 +42,8 @@ class GroupDomains(Method):
 
     @cached_property
     def _relaxation(self) -> DomainRelaxation:
+        from .domain_relaxation import DomainRelaxation
+
         return DomainRelaxation(self.state.problem, self.state.options)
 
     def applies(self, tier: int) -> bool:

@@ -24,7 +24,6 @@ from ...framework.rules.groups import Group, group_of
 from ...framework.rules.rights import is_preemptor
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, bound_nodes
 from ...framework.state.state import NO_ALLOCATIONS, State
-from ...framework.workload.cycle import schedule_group
 from ...framework.workload.units import group_in_cycle, scheduling_units
 from ...outcomes.apply import apply_move, apply_moves, deallocate, device_rejection, fits, new_allocations
 from ...outcomes.default_limits import default_limits
@@ -221,6 +220,8 @@ class SteeredRun:
         return bool(nodes) and self._preempt_for(group, self._schedule(nominated, group), nodes)
 
     def _schedule(self, state: State, group: Group) -> GroupCycle | None:
+        from ...framework.workload.cycle import schedule_group
+
         checkpoint(_CYCLE_WORK)
         return schedule_group(self._cluster, state, group, self.pdb_tracker, self.victims)
 

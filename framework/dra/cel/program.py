@@ -9,7 +9,6 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, Final, Protocol
 
-from .functions import functions
 from .reads import attributes_read
 from .rewriting import rewrite
 
@@ -65,6 +64,8 @@ def _environment() -> Any:
     """Return the environment of all selectors; imports the runtime."""
     from cel_expr_python import cel
     from cel_expr_python.ext import ext_bindings, ext_optional, ext_strings
+
+    from .functions import functions
 
     kind = cel.Type
     # Kubernetes' own types are encoded as plain maps and lists (see `values`).

@@ -13,7 +13,7 @@ import kubestow as ks
 from kubestow.cli import main
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InputError
-from kubestow.planners.apply.preconditions import with_preconditions
+from kubestow.outcomes.applying.preconditions import with_preconditions
 from kubestow.solver.api import solve_both
 
 DRIVER_FIRST = gpu("g0", extra={"bindingConditions": ["ready"], "bindingFailureConditions": ["broken"]})

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from kubestow.instances.manifests import load_snapshot
 from kubestow.instances.parsing.documents import read_documents
-from kubestow.planners.apply.preconditions import budget_preconditions
+from kubestow.outcomes.applying.preconditions import budget_preconditions
 
 METHODS = {"get": "GET", "create": "POST", "delete": "DELETE", "patch": "PATCH"}
 MAX_POLLS = 20

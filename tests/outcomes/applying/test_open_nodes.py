@@ -5,7 +5,7 @@ from support.builders.core import cluster, node, pod
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Step
-from kubestow.planners.apply.open_nodes import open_nodes
+from kubestow.outcomes.applying.open_nodes import open_nodes
 from kubestow.solver.api import solve_both
 
 ZONE = "topology.kubernetes.io/zone"

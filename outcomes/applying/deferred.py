@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...diagnosis.why.reasons.base import listed
+from ...models.notes import first_few
 from ...models.plan_model import VerdictCondition
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ def deferred_pods(plan: Plan) -> set[str]:
 
 def deferral(pods: Collection[str]) -> str:
     """Describe the handling of deferred pods."""
-    return f"leave {listed(sorted(pods))} pending until Kueue or Volcano admits the job, if quota allows"
+    return f"leave {first_few(sorted(pods))} pending until Kueue or Volcano admits the job, if quota allows"
 
 
 def admission_conditions(plan: Plan) -> tuple[VerdictCondition, ...]:

@@ -14,9 +14,9 @@ import numpy as np
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind
 from ...framework.state.state import State
-from ...outcomes.apply import apply_move, with_devices
-from ...outcomes.device_allocations import chosen_devices
-from ...outcomes.replay import moves_of
+from ..apply import apply_move, with_devices
+from ..device_allocations import chosen_devices
+from ..replay import moves_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -1,0 +1,1 @@
+"""What a plan records so that it can be applied safely."""
