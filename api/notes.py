@@ -26,9 +26,8 @@ from ..models.lifecycle.daemon_doubts import daemons_with_claims, namespaces_ove
 from ..models.lifecycle.daemons import belongs_to_node, is_daemon
 from ..models.lifecycle.owners import is_active, owner_key
 from ..models.lifecycle.rollouts import ROLLOUT_GATE, needs_rollout_gate
-from ..models.plan import Plan, Step
+from ..models.plan import Plan
 from ..models.plan_model import DocumentModel, PlanModel, VerdictCondition, versioned
-from ..models.results.execution import Execution
 from ..models.uncreatable import creation_conditions, uncreated_pod_conditions
 from ..solver.failures import collected_notes
 
@@ -239,4 +238,4 @@ def _parts(value: object) -> Iterator[PlanModel]:
 @cache
 def _may_have_parts(kind: type) -> bool:
     """Whether `_parts` reads the values of a type. Testing each of them is too slow for a large answer."""
-    return issubclass(kind, tuple | PlanModel) and not issubclass(kind, Step | Execution)
+    return issubclass(kind, tuple) or (issubclass(kind, PlanModel) and not kind.is_instruction)

@@ -39,7 +39,7 @@ def after_first_attempt(snapshot: Snapshot) -> Snapshot:
     from ..framework.rules.spread import constraints_of
     from ..framework.runs.greedy import run_to_quiescence
     from ..models.lifecycle.pod_factory import after_failed_attempt
-    from ..outcomes.assumptions import assumption_about
+    from ..models.notes import assumption_about
     from ..solver.cycle_loops import prepare_cycles
 
     failed = {pod.key: _retried(after_failed_attempt(pod, snapshot.now), "backoff") for pod in untried}

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal
+from typing import TYPE_CHECKING, Final, Literal
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
 
 NoteKind = Literal["warning", "late", "routine", "default"]
 """`late` warns that the time limit was exceeded. A `routine` note only says how the input was read, and a
@@ -87,3 +90,9 @@ class Unmodelled(str):
 def first_few(names: list[str], shown: int = 3) -> str:
     """List the first names and count the rest."""
     return ", ".join(names[:shown]) + (f" and {len(names) - shown} more" if len(names) > shown else "")
+
+
+def assumption_about(text: str, names: Iterable[str]) -> Iterator[str]:
+    """Yield the assumption `text` followed by the first few `names`, or nothing without names."""
+    if subjects := list(dict.fromkeys(names)):
+        yield f"{text}: {first_few(subjects)}"

@@ -59,6 +59,7 @@ class Step(PlanModel):
     `deallocate` releases a ResourceClaim's devices.
     """
 
+    is_instruction = True
     bind: str | None = None
     node: str | None = None
     mark: str | None = None

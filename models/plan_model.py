@@ -64,6 +64,8 @@ class PlanModel(BaseModel):
 
     sentence_field: ClassVar[str | None] = None
     """In a part that has a `fact` and a `remedy`, the field for that fact's sentence."""
+    is_instruction: ClassVar[bool] = False
+    """Whether it only says how to carry an answer out, and so has no notes or conditions inside."""
 
 
 class SparseModel(PlanModel):

@@ -15,7 +15,7 @@ from ..models.lifecycle.owners import Owners, is_active, once_per_workload, owne
 from ..models.lifecycle.pod_factory import PodFactory
 from ..models.lifecycle.revisions import could_come_from
 from ..models.lifecycle.unreplaced import unready_predecessors
-from ..models.notes import first_few
+from ..models.notes import assumption_about
 from ..models.plan_model import VerdictCondition
 
 if TYPE_CHECKING:
@@ -27,12 +27,6 @@ if TYPE_CHECKING:
     from ..models.plan import Plan
     from ..models.results.suggest import Suggestions
     from ..models.snapshot import Snapshot
-
-
-def assumption_about(text: str, names: Iterable[str]) -> Iterator[str]:
-    """Yield the assumption `text` followed by the first few `names`, or nothing without names."""
-    if subjects := list(dict.fromkeys(names)):
-        yield f"{text}: {first_few(subjects)}"
 
 
 def workloads_of(pods: Iterable[Pod]) -> Iterator[str]:

@@ -14,8 +14,6 @@ from ...framework.state.state import State
 from ...models.eviction_limits import EvictionLimits
 from ...models.kubernetes.queueing import UNQUEUED
 from ...models.lifecycle.owners import Owners
-from ...models.lifecycle.pod_removal import fate_of
-from ...models.lifecycle.replacements import with_replacements
 from ...models.pending import first_names
 from ...outcomes.apply import apply_moves
 from ...runtime.deadline import NEVER, Deadline, OutOfTime
@@ -46,9 +44,13 @@ def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline:
     )
     lowest = min((pod.priority for pod in remaining if not pod.is_terminal), default=0)
     outranking = [pod for pod in evicted if _may_preempt(snapshot, pod) and pod.priority > lowest]
-    owners = Owners(snapshot) if outranking else None
+    if not outranking:
+        return ""
+    from ...models.lifecycle.pod_removal import fate_of
+
+    owners = Owners(snapshot)
     # The fate "again" means that the pod's controller recreates it.
-    keys = [pod.key for pod in outranking if owners and fate_of(pod, owners) == "again"]
+    keys = [pod.key for pod in outranking if fate_of(pod, owners) == "again"]
     if not keys:
         return ""
     deadline = max(deadline, Deadline.after(_MIN_CASCADE_SECONDS))
@@ -77,6 +79,8 @@ def _own_priority(pod: Pod) -> int:
 
 def _first_cascade(preemptions: Preemptions, keys: Sequence[str], listener: ProgressListener) -> str:
     """Apply a plan, schedule the replacements of some victims, and describe the first that preempts."""
+    from ...models.lifecycle.replacements import with_replacements
+
     recreated = with_replacements(replace(preemptions.snapshot, limits=EvictionLimits()), keys)
     cluster = build_cluster(recreated.snapshot, listener, like=preemptions.index)
     state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)

@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...models.lifecycle.deletions import deleted_with_victims
-from ...models.notes import BROKEN_GANGS
-from ...outcomes.assumptions import assumption_about
+from ...models.notes import BROKEN_GANGS, assumption_about
 from ...runtime.deadline import NEVER, Deadline
 from .cascade import describe_cascade
 from .extra_rights import relying_pods

@@ -13,11 +13,11 @@ _FEW_KEYS: Final = 24
 _Array = TypeVar("_Array", bound=NDArray[Any])
 
 
-def distinct(values: Ints) -> Ints:
+def distinct(values: NDArray[np.integer[Any]]) -> Ints:
     """Return each value once, ascending. This is faster than `np.unique`, which hashes them."""
     if len(values) <= _FEW_KEYS:
         return np.array(sorted(set(values.tolist())), dtype=np.int64)
-    ordered = np.sort(values)
+    ordered = np.sort(values).astype(np.int64, copy=False)
     return ordered.compress(np.append(True, ordered[1:] != ordered[:-1]))
 
 

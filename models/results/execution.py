@@ -99,6 +99,7 @@ class Execution(PlanModel):
         binding waits for its whole batch.
     """
 
+    is_instruction = True
     needs_steering: bool
     reason: str
     command: str

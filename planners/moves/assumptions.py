@@ -19,9 +19,10 @@ from ...models.lifecycle.eviction import disruptions_allowed
 from ...models.lifecycle.operator_budgets import budget_opening_controller
 from ...models.lifecycle.owners import Owners, owner_key
 from ...models.lifecycle.unreplaced import unready_predecessors
+from ...models.notes import assumption_about
 from ...models.pending import first_names
 from ...models.plan_model import VerdictCondition
-from ...outcomes.assumptions import assumption_about, of_new_pods, template_conditions, workloads_of
+from ...outcomes.assumptions import of_new_pods, template_conditions, workloads_of
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Mapping, Sequence

@@ -9,13 +9,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...models.inputs.purchases import PRICE_SCALE
+from ...models.notes import assumption_about
 from ...models.results.provision import (
     Heuristic,
     Provision,
     Purchase,
     UnsteeredPurchase,
 )
-from ...outcomes.assumptions import assumption_about, purchase_assumptions
+from ...outcomes.assumptions import purchase_assumptions
 from ...runtime.memory import collection_paused
 from ...runtime.progress import FINISHING_PHASE, ignore_progress
 from ...runtime.timetable import Timetable

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
 
-from ...framework.definitions.arrays import distinct
 from ...runtime.deadline import NEVER, Deadline
 from ...runtime.work import STEP, charge
 from ..arrays.model import OUT, Assignment
@@ -162,11 +161,11 @@ class PreferenceSearch:
         has_risky_target = (
             (entries == columns.RISKY_TARGETS) & is_penalised & (s.node != s.initial_node)[items]
         )
-        return distinct(items[(items != OUT) & (has_risky_target | (entries == columns.RISKY_MOVES))])
+        return np.unique(items[(items != OUT) & (has_risky_target | (entries == columns.RISKY_MOVES))])
 
     def items_with_rules_between_pods(self) -> list[int]:
         """Return the items that a hard rule between pods counts. Their filters depend on the order."""
-        items: list[int] = distinct(self.state.counter_items.values).tolist()
+        items: list[int] = np.unique(self.state.counter_items.values).tolist()
         return items
 
     def assign(self, assignment: Assignment) -> None:

@@ -9,9 +9,6 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, Final, Protocol
 
-from .reads import attributes_read
-from .rewriting import rewrite
-
 DeviceValues = Mapping[str, Any]
 """A device as a selector sees it, built by `device_values`."""
 
@@ -166,6 +163,9 @@ class Program:
     __slots__ = ("_run", "attributes", "expression")
 
     def __init__(self, expression: str) -> None:
+        from .reads import attributes_read
+        from .rewriting import rewrite
+
         self.expression = expression
         self.attributes = attributes_read(expression)
         environment = _environment()
