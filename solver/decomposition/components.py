@@ -21,7 +21,6 @@ import numpy as np
 from ...encoders import ENCODERS
 from ...encoders.family import Tie
 from ...encoders.preferences import PREFERENCES
-from ...framework.definitions.arrays import distinct
 from ...runtime.checkpoints import with_checkpoints
 from ..decoder.components import relations_of
 
@@ -97,14 +96,14 @@ class _ComponentLabels:
     def join(self, classes: Iterable[PodClass], nodes: Iterable[int]) -> None:
         """Merge the components of some classes and nodes."""
         members = [*nodes, *(self._nodes + c.index for c in classes)]
-        labels = distinct(self._label[members])
+        labels = sorted(set(self._label[members].tolist()))
         if len(labels) > 1:
             self._label[np.isin(self._label, labels)] = labels[0]
 
     @property
     def is_connected(self) -> bool:
         """Whether all classes are one component."""
-        return len(distinct(self._label[self._nodes :])) <= 1
+        return len(set(self._label[self._nodes :].tolist())) <= 1
 
     def components(self, classes: Iterable[PodClass]) -> Iterator[tuple[list[PodClass], list[int]]]:
         """Yield classes and nodes of each component that has a class."""

@@ -131,10 +131,17 @@ def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = Fals
     if module.__name__ in _loaded or deadline.remaining < _MIN_SECONDS_TO_LOAD:
         return _loaded.get(module.__name__)
     if _load(module, compiling=False) is None and not optional:
-        BACKGROUND_WORK[_COMPILING] = _waiting.locked  # another process may be compiling
-        with _waiting, stopped_clock():
+        with _waiting, stopped_clock(), ExitStack() as stack:
+            _announce(stack)  # another process may be compiling
             compile_all()
     return _loaded.get(module.__name__)
+
+
+def _announce(stack: ExitStack) -> None:
+    """Show on the progress line that the compiler runs, until a stack closes."""
+    if _COMPILING not in BACKGROUND_WORK:
+        BACKGROUND_WORK[_COMPILING] = lambda: True
+        stack.callback(BACKGROUND_WORK.pop, _COMPILING, None)
 
 
 def prepare_search(deadline: Deadline) -> None:
@@ -264,11 +271,11 @@ def _compile(dispatcher: Any, *, compiling: bool) -> None:
                 return
             if not compiling:
                 raise _NotCached
-            BACKGROUND_WORK[_COMPILING] = lambda: _lock.locked() or _waiting.locked()
+            _announce(stack)
 
         def on_end(self, event: object) -> None: ...
 
-    with install_listener("numba:compile", CompilationGuard()):
+    with ExitStack() as stack, install_listener("numba:compile", CompilationGuard()):
         dispatcher.compile(entry_signature(dispatcher.py_func))
 
 

@@ -410,7 +410,7 @@ sys.argv[1:] = ["instances"]
 
 class Finder:
     def find_spec(self, name, path, target=None):
-        if name == "kubestow.commands.check":
+        if name == "kubestow.commands.plugin":
             os.kill(os.getpid(), getattr(signal, signal_name))
 
 signal.signal(signal.SIGINT, signal.default_int_handler)
