@@ -86,8 +86,9 @@ def test_small_preemptor_cannot_evict_for_a_pod_that_needs_the_device():
     snapshot = full_card([pod("small").req(cpu="1").priority(10)])
     optimal, _ = solve_and_replay(replace(snapshot, limits=HELD))
     assert list(optimal.placed()) == ["default/small"]
-    forged = solve(snapshot, OPTIONS).model_copy(update={"limits": HELD.document()})
-    findings = check_plan(replace(snapshot, limits=HELD), forged)
+    limits = replace(HELD, disruption="any")
+    forged = solve(snapshot, OPTIONS).model_copy(update={"limits": limits.document()})
+    findings = check_plan(replace(snapshot, limits=limits), forged)
     assert "kube-scheduler could make these preemptions" in [
         each.claim for each in findings if each.holds is False
     ]
