@@ -33,7 +33,7 @@ from ..reports.rounds.outcomes import SAME_RULES
 from ..reports.studies.formats import statistics_csv, statistics_latex, statistics_markdown
 from ..studies.folder import MANIFEST
 from ..studies.report import report_of
-from ..studies.statistics.bootstrap import Bootstrap
+from ..studies.statistics.intervals import Intervals
 from .reopen import reopen
 
 if TYPE_CHECKING:
@@ -132,10 +132,10 @@ def study_statistics(
     parameter: str | None = None,
     tier: str | Sequence[str] | None = None,
     baseline: str | None = None,
-    **bootstrap: Any,
+    **settings: Any,
 ) -> StudyReport:
     """Compute the statistics of a study folder, and write a figure to `plot`."""
-    report = report_of(folder, Bootstrap(**bootstrap), tier, baseline)
+    report = report_of(folder, Intervals(**settings), tier, baseline)
     figure = figure or ("survival" if report.survival and parameter is None else "values")
     if plot is not None:
         save(plot, lambda: figure_of(report, figure, parameter))

@@ -14,10 +14,10 @@ from .caveats import caveats_of
 from .folder import StudyContents, StudyFolder
 from .measures import KNOWS_RUN_TIMES
 from .results import Result, paired_with_best, results_of, without_repetitions
-from .statistics.bootstrap import Bootstrap
 from .statistics.contests import contests
 from .statistics.findings import findings
 from .statistics.gaps import gaps
+from .statistics.intervals import Intervals
 from .statistics.matchups import matchups
 from .statistics.profiles import profiles
 from .statistics.shares import shares
@@ -37,7 +37,7 @@ _CORRECTED: Final = (
 
 def report_of(
     path: str | Path,
-    bootstrap: Bootstrap | None = None,
+    intervals: Intervals | None = None,
     tier: str | Sequence[str] | None = None,
     baseline: str | None = None,
 ) -> StudyReport:
@@ -48,12 +48,12 @@ def report_of(
     InputError
         If the folder holds no study, or a part of it cannot be read.
     """
-    return statistics_of(StudyFolder(path).contents(), bootstrap, tier, baseline)
+    return statistics_of(StudyFolder(path).contents(), intervals, tier, baseline)
 
 
 def statistics_of(
     contents: StudyContents,
-    bootstrap: Bootstrap | None = None,
+    intervals: Intervals | None = None,
     tier: str | Sequence[str] | None = None,
     baseline: str | None = None,
 ) -> StudyReport:
@@ -64,7 +64,7 @@ def statistics_of(
     KubestowError
         If no run has a `tier`, or the `baseline` (`statistics.values.baseline_of`).
     """
-    settings = bootstrap or Bootstrap()
+    settings = intervals or Intervals()
     stored, planned = contents.rows, contents.planned
     finished = results_of(contents.rows_in_plan_order())  # one for each run
     skipped = [row for row in contents.rows_in_plan_order() if row.status == SKIPPED]

@@ -15,8 +15,8 @@ Multiple Test Procedure", Scandinavian Journal of Statistics 6 (1979).
 
 from __future__ import annotations
 
+from functools import cache
 from itertools import combinations
-from math import comb
 from typing import TYPE_CHECKING
 
 from ...models.results.study_report import Contest
@@ -57,17 +57,18 @@ def contests(
     )
 
 
+@cache
 def sign_test(wins: int, losses: int) -> float | None:
     """Return the two-sided p of the sign test; None without a decided case."""
-    n = wins + losses
-    if not n:
+    if not wins + losses:
         return None
-    tail = sum(comb(n, k) for k in range(min(wins, losses) + 1))
-    return min(1.0, 2 * tail / 2**n)
+    from scipy import stats
+
+    return float(stats.binomtest(wins, wins + losses).pvalue)
 
 
 def holm(p_values: Sequence[float]) -> list[float]:
-    """Adjust p-values so that they bound the probability of any false rejection."""
+    """Adjust p-values so that they bound the probability of any false rejection. SciPy lacks this method."""
     adjusted = list(p_values)
     largest = 0.0
     for rank, index in enumerate(sorted(range(len(p_values)), key=p_values.__getitem__)):

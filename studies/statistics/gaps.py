@@ -5,7 +5,7 @@ The gap is the absolute difference between the best-known value and the schedule
 unit, because a relative gap is undefined at 0. If this or an earlier tier is unproven, the gap to the optimum
 may differ; `TierGap.unproven` counts such instances. A failed or invalid run counts as placing no pod.
 
-The confidence interval of the mean is a bootstrap over instances (`bootstrap`).
+The confidence interval of the mean is over instances (`intervals`).
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ...models.results.study_row import StudyRow
     from ..results import CaseResults
-    from .bootstrap import Bootstrap
+    from .intervals import Intervals
 
 
 class _Gap(NamedTuple):
@@ -31,14 +31,14 @@ class _Gap(NamedTuple):
     proven: bool
 
 
-def gaps(answers: Sequence[CaseResults], bootstrap: Bootstrap) -> tuple[TierGap, ...]:
+def gaps(answers: Sequence[CaseResults], intervals: Intervals) -> tuple[TierGap, ...]:
     """Return the gap of each tier by scheduler, variant and family, in order of first appearance."""
     grouped: dict[tuple[str, str, str, str], list[_Gap]] = {}
     for answer in answers:
         for gap in _instance_gaps(answer):
             key = answer.scheduler, answer.variant, answer.family, gap.row.tier or ""
             grouped.setdefault(key, []).append(gap)
-    return tuple(_summary(*key, tier_gaps, bootstrap) for key, tier_gaps in grouped.items())
+    return tuple(_summary(*key, tier_gaps, intervals) for key, tier_gaps in grouped.items())
 
 
 def _instance_gaps(answer: CaseResults) -> Iterator[_Gap]:
@@ -54,10 +54,10 @@ def _instance_gaps(answer: CaseResults) -> Iterator[_Gap]:
 
 
 def _summary(
-    scheduler: str, variant: str, family: str, tier: str, tier_gaps: Sequence[_Gap], bootstrap: Bootstrap
+    scheduler: str, variant: str, family: str, tier: str, tier_gaps: Sequence[_Gap], intervals: Intervals
 ) -> TierGap:
     sizes = [gap.size for gap in tier_gaps]
-    low, high = bootstrap.interval(sizes, 0) if len(sizes) > 1 else (None, None)
+    low, high = intervals.of_mean(sizes, 0, are_counts=True)
     return TierGap(
         variant=variant,
         family=family,

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from ...models.results.study_report import GreedyShare
 from ...models.tiers import base_name, kind_of
-from .bootstrap import Bootstrap
+from .intervals import Intervals
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,19 +27,19 @@ if TYPE_CHECKING:
     from ..results import CaseResults, Result
 
 
-def shares(answers: Sequence[CaseResults], bootstrap: Bootstrap | None = None) -> tuple[GreedyShare, ...]:
+def shares(answers: Sequence[CaseResults], intervals: Intervals | None = None) -> tuple[GreedyShare, ...]:
     """Summarise each variant, scheduler and family; several families also get an overall summary."""
     groups: dict[tuple[str, str], dict[str, list[CaseResults]]] = {}
     for answer in answers:
         groups.setdefault((answer.variant, answer.scheduler), {}).setdefault(answer.family, []).append(answer)
-    bootstrap = bootstrap or Bootstrap()
+    intervals = intervals or Intervals()
     rows = []
     for families in groups.values():
         if len(families) > 1:
             rows.append(
-                _summary(None, [answer for group in families.values() for answer in group], bootstrap)
+                _summary(None, [answer for group in families.values() for answer in group], intervals)
             )
-        rows += [_summary(family, group, bootstrap) for family, group in families.items()]
+        rows += [_summary(family, group, intervals) for family, group in families.items()]
     return tuple(rows)
 
 
@@ -62,14 +62,14 @@ def placement_gap(best: Result, scored: Result) -> float:
     return shortfall / sum(best_values) if shortfall else 0.0
 
 
-def _summary(family: str | None, answers: Sequence[CaseResults], bootstrap: Bootstrap) -> GreedyShare:
+def _summary(family: str | None, answers: Sequence[CaseResults], intervals: Intervals) -> GreedyShare:
     """Summarise how often and how far one scheduler is behind the best plan on these instances."""
     valid = [answer for answer in answers if answer.scored.valid]
     equal = [answer for answer in valid if answer.best.vector == answer.scored.vector]
     optimal = sum(answer.best.proven for answer in equal)
     n = len(answers)
     gaps = [placement_gap(answer.best, answer.scored) for answer in answers]
-    low, high = bootstrap.interval(gaps, 0, 1) if n > 1 else (None, None)
+    low, high = intervals.of_mean(gaps, 0, 1)
     return GreedyShare(
         variant=answers[0].variant,
         family=family,

@@ -1,15 +1,15 @@
 """Time to proof: the share of runs that are still unproven over time.
 
-This is the Kaplan-Meier estimate with the proof as the event; an unproven run is censored when it ends. At a
-time t with d proofs among r runs at risk, including those censored at t, the share is multiplied by 1 - d /
-r. Times cover the whole run, including loading and the replay. A failed run stays unproven.
+This is the Kaplan-Meier estimate with the proof as the event; an unproven run is censored when it ends. Times
+cover the whole run, including loading and the replay. A failed run stays unproven.
 
 Source: Kaplan and Meier, "Nonparametric Estimation from Incomplete Observations", JASA 53 (1958).
 """
 
 from __future__ import annotations
 
-from itertools import groupby
+from bisect import bisect_left
+from collections import Counter
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -35,22 +35,26 @@ def survival(results: Sequence[Result]) -> tuple[Survival, ...]:
 
 def _curve(variant: str, times: Sequence[tuple[float, bool]]) -> Survival:
     """Return the curve of runs that are given as (seconds until the end, whether it ended with a proof)."""
-    steps: list[SurvivalStep] = []
-    unproven_share = 1.0
-    at_risk = len(times)
-    for seconds, group in groupby(sorted(times), lambda time: time[0]):
-        ended = [proven for _, proven in group]
-        proofs = sum(ended)
-        if proofs:
-            unproven_share *= 1 - proofs / at_risk
-            steps.append(
-                SurvivalStep(seconds=seconds, at_risk=at_risk, proofs=proofs, unproven=unproven_share)
-            )
-        at_risk -= len(ended)
+    from scipy import stats
+
+    proofs = Counter(seconds for seconds, proven in times if proven)
+    ends = sorted(seconds for seconds, _ in times)
+    last_proof = max(proofs, default=0.0)  # SciPy needs finite times, and later ones make no difference
+    censored = [min(seconds, last_proof) for seconds, proven in times if not proven]
+    unproven = stats.ecdf(stats.CensoredData(list(proofs.elements()), right=censored)).sf
+    steps = [
+        SurvivalStep(
+            seconds=seconds,
+            at_risk=len(ends) - bisect_left(ends, seconds),
+            proofs=n_proofs,
+            unproven=float(unproven.evaluate(seconds)),
+        )
+        for seconds, n_proofs in sorted(proofs.items())
+    ]
     return Survival(
         variant=variant,
         n=len(times),
-        proven=sum(proven for _, proven in times),
+        proven=proofs.total(),
         median=next((step.seconds for step in steps if step.unproven <= _HALF), None),
         steps=tuple(steps),
     )

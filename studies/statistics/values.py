@@ -8,7 +8,7 @@ later tier. A failed or invalid run counts as placing no pod, and loses to a val
 no value in the other tiers, so their means leave it out, and `TierValue.failed` says so. A count or a sum
 that a run lacks, such as the violations at a priority without pods, is 0, so that the means add up.
 
-Intervals are over instances (`bootstrap`), and p is that of the sign test (`contests`).
+Intervals are over instances (`intervals`), and p is that of the sign test (`contests`).
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from ...models.plan import Sense
     from ..results import Result
-    from .bootstrap import Bootstrap
+    from .intervals import Intervals
 
 
 class Arm(NamedTuple):
@@ -71,7 +71,7 @@ def baseline_of(results: Sequence[Result], name: str | None = None) -> Baseline:
 
 def values(
     results: Sequence[Result],
-    bootstrap: Bootstrap,
+    intervals: Intervals,
     baseline: Baseline,
     weights: Mapping[str, str],
     selects: Callable[[str], bool],
@@ -86,7 +86,7 @@ def values(
     for arms in families.values():
         for name, sense in _tiers(arms):
             if selects(name):
-                tier = _Tier(name, sense, arms, bootstrap)
+                tier = _Tier(name, sense, arms, intervals)
                 means += map(tier.mean, tier.runs)
                 differences += (
                     tier.difference(arm, other)
@@ -110,13 +110,14 @@ class _Tier:
     """One tier in one family. `runs` has each arm's runs, by instance, to which the tier applies."""
 
     def __init__(
-        self, name: str, sense: Sense, arms: Mapping[Arm, Mapping[str, Result]], bootstrap: Bootstrap
+        self, name: str, sense: Sense, arms: Mapping[Arm, Mapping[str, Result]], intervals: Intervals
     ) -> None:
         self._name = name
         self._sense = sense
-        self._bootstrap = bootstrap
+        self._intervals = intervals
         self.kind = base_name(name)
         self._is_additive = self.kind in (*LEVEL_KINDS, *ADDITIVE)
+        self._is_count = self.kind in LEVEL_KINDS and self.kind != "weight"
         self._differences: dict[tuple[Arm, Arm], Difference] = {}
         cases: dict[tuple[str, str], list[Result]] = {}
         for arm, runs in arms.items():
@@ -153,7 +154,7 @@ class _Tier:
         return rows[0].bound if len(rows) == 1 else None
 
     def _interval(self, numbers: Sequence[float], *limits: float) -> tuple[float | None, float | None]:
-        return self._bootstrap.interval(numbers, *limits) if len(numbers) > 1 else (None, None)
+        return self._intervals.of_mean(numbers, *limits, are_counts=self._is_count)
 
     def mean(self, arm: Arm) -> TierValue:
         """Summarise an arm."""

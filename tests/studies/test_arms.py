@@ -12,7 +12,6 @@ from kubestow.studies.caveats import EXTRA_RIGHTS, UNKNOWN_RIGHTS
 from kubestow.studies.folder import StudyContents
 from kubestow.studies.report import statistics_of
 from kubestow.studies.results import results_of
-from kubestow.studies.statistics.bootstrap import Bootstrap
 from kubestow.studies.statistics.contests import contests
 from kubestow.studies.statistics.matchups import matchups
 
@@ -103,16 +102,6 @@ def test_search_seeds_of_a_simulation_are_averaged():
     runs = [run(0, {"wait": wait}, "optimal", seed=wait, status="SIMULATED") for wait in (1, 5)]
     [matchup] = report(*runs, run(0, {"wait": 2}, status="SIMULATED")).matchups
     assert (matchup.first, matchup.wins) == ("greedy", 1)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("n", [5, 10, 30])
-@pytest.mark.parametrize("distribution, mean", [("normal", 0), ("exponential", 1), ("poisson", 1)])
-def test_intervals_cover_the_mean_as_often_as_they_claim(distribution, mean, n):
-    samples = getattr(np.random.default_rng(0), distribution)(size=(1000, n))
-    intervals = [Bootstrap(resamples=300).interval(sample) for sample in samples]
-    # Three standard errors of this share are 0.02.
-    assert 0.93 <= np.mean([low <= mean <= high for low, high in intervals]) <= 0.99
 
 
 @pytest.mark.slow

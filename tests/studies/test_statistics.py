@@ -4,9 +4,9 @@ import pytest
 
 from kubestow.models.results.study_row import StudyRow
 from kubestow.studies.results import paired_with_best, results_of
-from kubestow.studies.statistics.bootstrap import Bootstrap, student_quantile
 from kubestow.studies.statistics.contests import contests, sign_test
 from kubestow.studies.statistics.gaps import gaps
+from kubestow.studies.statistics.intervals import Intervals
 from kubestow.studies.statistics.matchups import holm, matchups
 from kubestow.studies.statistics.profiles import profiles
 from kubestow.studies.statistics.shares import shares
@@ -115,7 +115,7 @@ def test_failed_and_invalid_runs_stay_in_n_with_whole_gap():
     [share] = shares(answers)
     assert (share.n, share.optimal, share.behind, share.failed, share.inadmissible) == (4, 1, 3, 2, 0)
     assert share.gap == (0 + 0.25 + 1 + 1) / 4
-    assert [(gap.n, gap.mean) for gap in gaps(answers, Bootstrap())] == [(4, (0 + 1 + 4 + 4) / 4), (1, 0)]
+    assert [(gap.n, gap.mean) for gap in gaps(answers, Intervals())] == [(4, (0 + 1 + 4 + 4) / 4), (1, 0)]
 
 
 def test_pods_of_low_priority_do_not_close_gap():
@@ -186,14 +186,14 @@ def test_shares_are_reported_overall_and_per_family():
 def test_lower_tier_counts_where_tiers_above_agree():
     """The first tier has gaps of 2 and 0, so the second tier is compared only on the second instance."""
     answers = paired_with_best(results(both("i", (5, 9), (3, 0)), both("j", (5, 1), (5, 4))))
-    first, second = gaps(answers, Bootstrap())
+    first, second = gaps(answers, Intervals())
     assert (first.n, first.mean, first.largest, first.priority) == (2, 1.0, 2, 10)
     assert (second.n, second.mean, second.low, second.high, second.priority) == (1, 3.0, None, None, 10)
 
 
 def test_gap_to_unproven_plan_is_counted_as_unproven():
     answers = paired_with_best(results(both("i", (5, 0), (3, 0), status=UNPROVEN), both("j", (5, 0), (5, 0))))
-    assert [(gap.n, gap.unproven) for gap in gaps(answers, Bootstrap())] == [(2, 1), (1, 0)]
+    assert [(gap.n, gap.unproven) for gap in gaps(answers, Intervals())] == [(2, 1), (1, 0)]
 
 
 @pytest.mark.parametrize("proofs, unproven", [((False, True), [1, 1]), ((True, False), [0, 1])])
@@ -203,41 +203,7 @@ def test_gap_is_unproven_from_the_first_unproven_tier_down(proofs, unproven):
         for row, proven in zip(run("i", (5, 0), status=UNPROVEN), proofs, strict=True)
     ]
     answers = paired_with_best(results(best, run("i", (5, 2), scheduler="greedy", status=UNPROVEN)))
-    assert [gap.unproven for gap in gaps(answers, Bootstrap())] == unproven
-
-
-# -- bootstrap -------------------------------------------------------------------------
-
-
-@pytest.mark.parametrize(
-    "freedom, quantile", [(1, 12.706), (2, 4.303), (5, 2.571), (30, 2.042), (1000, 1.962)]
-)
-def test_student_quantile_matches_the_table(freedom, quantile):
-    assert student_quantile(0.95, freedom) == pytest.approx(quantile, abs=0.001)
-
-
-def test_interval_of_two_values_is_students_within_the_limits():
-    assert Bootstrap().interval([0, 1]) == pytest.approx((0.5 - 12.706 / 2, 0.5 + 12.706 / 2), abs=0.001)
-    assert Bootstrap().interval([0, 1], 0, 1) == (0, 1)
-
-
-def test_large_sample_interval_approximates_normal():
-    """For 50 zeros and 50 ones, the normal interval is 0.5 ± 1.96 · 0.5 / 10, or 0.402 to 0.598."""
-    low, high = Bootstrap(resamples=4000).interval([0, 1] * 50)
-    assert low == pytest.approx(0.402, abs=0.015)
-    assert high == pytest.approx(0.598, abs=0.015)
-
-
-def test_interval_depends_only_on_seed():
-    values = [0, 1, 5, 7, 20]
-    assert Bootstrap(seed=1).interval(values) == Bootstrap(seed=1).interval(values)
-    assert Bootstrap(seed=1, resamples=50).interval(values) != Bootstrap(seed=2, resamples=50).interval(
-        values
-    )
-
-
-def test_equal_values_have_interval_without_width():
-    assert Bootstrap().interval([4, 4, 4]) == (4.0, 4.0)
+    assert [gap.unproven for gap in gaps(answers, Intervals())] == unproven
 
 
 # -- variants against each other -------------------------------------------------------
@@ -254,7 +220,7 @@ def test_equal_values_have_interval_without_width():
     ],
 )
 def test_sign_test_gives_two_sided_p_value(wins, losses, p):
-    assert sign_test(wins, losses) == p
+    assert sign_test(wins, losses) == pytest.approx(p)
 
 
 def test_instance_goes_to_variant_that_wins_more_seeds():
