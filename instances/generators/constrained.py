@@ -34,6 +34,14 @@ def with_constraint(
     return _constrained(base, density, [rule(base, *arguments)])
 
 
+def spread(
+    seed: int, *, density: float, max_skew: int, min_domains: float, missing_domains: int, **sizes: Any
+) -> list[Manifest]:
+    """Topology spread. `missing_domains` changes only the values of `minDomains`, and no random draw."""
+    base = _base_round("spread", seed, (max_skew, min_domains, density), sizes)
+    return _constrained(base, density, [Spread(base, max_skew, min_domains, missing_domains)])
+
+
 def budgets(seed: int, *, budgeted: float, allowed: float, guarded: float, **sizes: Any) -> list[Manifest]:
     """Budgets and guards on the running pods of a full cluster."""
     base = _base_round("budgets", seed, (budgeted, allowed, guarded), sizes)

@@ -68,12 +68,13 @@ class HostPorts:
 class Spread:
     """Topology spread over zones or hosts, equally likely, with a `maxSkew` uniform from 1 to `max_skew`.
 
-    An app that is spread over zones has `minDomains` set to the number of zones with probability
-    `min_domains`.
+    An app that is spread over zones has `minDomains` with probability `min_domains`. It is the number of
+    zones plus `missing_domains`, and affects scheduling only if that is positive.
     """
 
-    def __init__(self, base: BaseRound, max_skew: int, min_domains: float) -> None:
+    def __init__(self, base: BaseRound, max_skew: int, min_domains: float, missing_domains: int = 0) -> None:
         self._base, self._max_skew, self._min_domains = base, max_skew, min_domains
+        self._missing_domains = missing_domains
 
     def __call__(self, pods: Iterable[Manifest]) -> None:
         """Constrain the pods of an app."""
@@ -85,7 +86,7 @@ class Spread:
             "whenUnsatisfiable": "DoNotSchedule",
         }
         if key == ZONE and rng.random() < self._min_domains:
-            constraint["minDomains"] = len(self._base.zones)
+            constraint["minDomains"] = len(self._base.zones) + self._missing_domains
         for pod in pods:
             selector = {"matchLabels": dict(pod["metadata"]["labels"])}
             pod["spec"]["topologySpreadConstraints"] = [{**constraint, "labelSelector": selector}]

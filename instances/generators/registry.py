@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.errors import KubestowError
 from ...models.inputs.generator import GeneratorFamily, Parameter, Value
 from . import constrained, generated
-from .constraints import HostPorts, Placement, PodAffinity, Spread
+from .constraints import HostPorts, Placement, PodAffinity
 from .devices import SHARING, Devices
+from .five_constraints import RULES, five_constraints
 from .fleet.shapes import SHAPES, fleet
 from .planted import REQUEST_UNITS, PlantedPacking
 from .priority_classes import with_priority_classes
@@ -266,7 +267,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="spread",
             title="Topology spread over zones and hosts, with minDomains",
-            make=partial(constrained.with_constraint, "spread", Spread),
+            make=constrained.spread,
             parameters=(
                 *_SIZES,
                 _DENSITY,
@@ -279,6 +280,13 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
                     description="Largest maxSkew; uniform from 1.",
                 ),
                 _share("min_domains", 0.3, "Probability of minDomains for an app spread over zones."),
+                Parameter(
+                    name="missing_domains",
+                    default=0,
+                    unit="zones",
+                    maximum=1000,
+                    description="Zones that minDomains requires beyond those that exist; 0 has no effect.",
+                ),
             ),
         ),
         GeneratorFamily(
@@ -354,6 +362,28 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
             parameters=(
                 *_SIZES,
                 replace(_DENSITY, default=0.3, description="Probability of each constraint, by app."),
+            ),
+        ),
+        GeneratorFamily(
+            name="five-constraints",
+            title="One cluster per seed, with skew, minDomains, racks, device sharing or PDBs switched on",
+            make=five_constraints,
+            parameters=(
+                replace(_NODES, minimum=6, maximum=10_000, description="Nodes, in racks of two."),
+                Parameter(
+                    name="load",
+                    default=1.0,
+                    unit="share",
+                    minimum=0.8,
+                    maximum=3,
+                    description="Least ratio of running and pending CPU requests to capacity.",
+                ),
+                Parameter(
+                    name="rule",
+                    default="rack",
+                    choices=RULES,
+                    description="The rule that is switched on; nothing else depends on it.",
+                ),
             ),
         ),
         GeneratorFamily(
