@@ -34,7 +34,7 @@ TYPED := $(addprefix -p kubestow.,$(PACKAGES)) \
          -m kubestow -m kubestow.cli -m kubestow.entry -m kubestow.__main__ -p benchmarks
 
 .DEFAULT_GOAL := help
-.PHONY: help compiled install solve test test-all lint types unit test-slow costly-cases test-sweep gate test-wide coverage hooks test-cluster format examples picture plugins families release-tables roles support-table upstream-lists upstream-examples report-pictures bench docs notebooks \
+.PHONY: help compiled install solve test test-all lint types unit test-slow costly-cases test-sweep gate test-wide coverage hooks test-cluster format examples picture plugins families release-tables roles support-table upstream-lists upstream-examples report-pictures five-constraints bench docs notebooks \
         wheel-test range-test container-test constraints constraints-lowest clean
 
 help: ## show this list
@@ -161,6 +161,9 @@ upstream-examples: $(STAMP) ## count the conditional examples in the checkouts i
 
 report-pictures: compiled ## update the screenshots in docs/report.md (Chromium)
 	PYTHONPATH=tests $(BIN)/python -m support.docs.report_pictures
+
+five-constraints: compiled ## run the bundled study, and update its table and figure in the manual
+	$(BIN)/python -m benchmarks.five_constraints
 
 bench: compiled ## measure everything (resumable) and write the tables of the manual
 	$(INSTALL) --no-build-isolation --editable '.[bench]'

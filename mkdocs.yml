@@ -74,6 +74,7 @@ nav:
           - exporter.md
       - Run experiments:
           - studies.md
+          - five-constraints.md
           - schedulers.md
           - regress.md
           - simulate.md

@@ -136,6 +136,8 @@ def study_statistics(
 ) -> StudyReport:
     """Compute the statistics of a study folder, and write a figure to `plot`."""
     report = report_of(folder, Intervals(**settings), tier, baseline)
+    if not figure and report.effects:
+        figure = "effects"
     figure = figure or ("survival" if report.survival and parameter is None else "values")
     if plot is not None:
         save(plot, lambda: figure_of(report, figure, parameter))
@@ -147,10 +149,10 @@ def page_of_study(path: str) -> str:
     return _statistics_page(report_of(path))
 
 
-def _statistics_page(report: StudyReport) -> str:
+def _statistics_page(report: StudyReport, table: str | None = None) -> str:
     with _report_extra("-o html"):
         from ..reports.html.page import statistics_page
-    return statistics_page(report, images_of(report))
+    return statistics_page(report, {} if table else images_of(report), table)
 
 
 STUDY_FORMATS: Final = {

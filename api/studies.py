@@ -49,6 +49,8 @@ class Study:
         As in a study file. `weight_by`, `prefer` and `seed` are their defaults.
     warm_start : bool
         Whether the search starts from the best plan of your schedulers.
+    control : mapping, optional
+        A swept argument and its value in the control, such as `{"rule": "none"}`.
     weight_by, **search
         As in `solve`; `workers` instances are solved at a time, and `time_limit` is for each.
     """
@@ -66,6 +68,7 @@ class Study:
         variants: Sequence[Mapping[str, Any]] = (),
         seeds: int | Sequence[int] | None = None,
         warm_start: bool = True,
+        control: Mapping[str, Any] | None = None,
         **search: Unpack[Search],
     ) -> None:
         from ..studies.batch import PROGRAM, settings_of
@@ -89,6 +92,7 @@ class Study:
             "variants": [_with_defaults(each, defaults) for each in variants or [{}]],
             "seeds": settings["seeds"] if seeds is None else seeds,
             "warmStart": warm_start,
+            "control": control or {},
         }
         self._definition = validate_study(PROGRAM, settings | self._as_in_file(fields))
 

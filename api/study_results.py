@@ -67,15 +67,16 @@ class _Runs(Result):
         *,
         tier: str | Sequence[str] | None = None,
         baseline: str | None = None,
+        table: str | None = None,
     ) -> str:
         """Return the tables of `study-report` as `markdown`, `latex`, `csv` or `html`.
 
-        `tier` and `baseline` are as its options.
+        `tier`, `baseline` and `table` are as its options.
         """
         from .reporting import STUDY_FORMATS
 
         require_one_of("output", output, tuple(STUDY_FORMATS))
-        return STUDY_FORMATS[output](self._statistics(tier, baseline))
+        return STUDY_FORMATS[output](self._statistics(tier, baseline), table)
 
     def plot(
         self,

@@ -63,8 +63,9 @@ def study(instances: tuple[str, ...], printing: Printing, **cli_options: Any) ->
     applies to each instance. A failed instance gets an error row, and the exit code is 1. Ctrl-C prints the
     finished rows. --live adds the current cluster as the last instance.
 
-    With --into, the argument is a study file of instances, schedulers, variants and seeds. Each run is saved
-    when it finishes; `kubestow study-report` computes the statistics.
+    With --into, the argument is a study file of instances, schedulers, variants and seeds, or the bundled
+    study five-constraints. Each run is saved when it finishes;
+    `kubestow study-report` computes the statistics.
     """
     if cli_options["into"] is not None:
         with _interrupt_flag() as interrupted:

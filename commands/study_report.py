@@ -19,7 +19,7 @@ from .printing import Printing, printing
 Examples:
   kubestow study-report results
   kubestow study-report results -o markdown > results.md
-  kubestow study-report results -o latex > results.tex
+  kubestow study-report results --table gaps -o latex > gaps.tex
   kubestow study-report results --tier scheduled --tier evicted
   kubestow study-report results --plot proofs.svg --figure survival
 """,
@@ -30,11 +30,12 @@ Examples:
 )
 @click.option(
     "--figure",
-    type=click.Choice(["sweep", "values", "gaps", "survival", "profiles"]),
+    type=click.Choice(["effects", "sweep", "values", "gaps", "survival", "profiles"]),
     default="survival",
-    help="The figure to plot: the gap against a swept parameter, the tiers' values or gaps, or the time to "
-    "proof.  [default: survival; with --tier or no proofs to draw, values]",
+    help="The figure to plot: the effects beyond a control, the gap against a swept parameter, the tiers' "
+    "values or gaps, or the time to proof.  [default: effects or survival; with --tier or no proofs, values]",
 )
+@click.option("--table", metavar="NAME", help="Print only this table, such as effects, gaps or scheduled.")
 @click.option(
     "--tier",
     metavar="NAME",
@@ -75,7 +76,9 @@ Examples:
     help="Random seed of the bootstrap.",
 )
 @printing("markdown", "latex", "html", "csv", "json", "yaml")
-def study_report(folder: str, plot: str | None, figure: str, printing: Printing, **cli_options: Any) -> None:
+def study_report(
+    folder: str, plot: str | None, figure: str, table: str | None, printing: Printing, **cli_options: Any
+) -> None:
     """Print the statistics of a study.
 
     Reports every scheduler's wins, ties and losses against every other with a paired test, its gap to the
@@ -83,13 +86,17 @@ def study_report(folder: str, plot: str | None, figure: str, printing: Printing,
     """
     if not was_given("figure"):
         figure = "values" if cli_options["tier"] else ""
-    if cli_options["parameter"] is not None and (plot is None or figure not in ("", "sweep", "values")):
-        raise click.UsageError("--parameter requires --plot and --figure sweep or values")
+    if cli_options["parameter"] is not None and (
+        plot is None or figure not in ("", "effects", "sweep", "values")
+    ):
+        raise click.UsageError("--parameter requires --plot and --figure effects, sweep or values")
+    if table is not None and printing.output in ("json", "yaml"):
+        raise click.UsageError(f"--table cannot be combined with -o {printing.output}: use -o csv")
     from ..api.reporting import STUDY_FORMATS, study_statistics
     from ..reports.studies.formats import statistics_report
 
     report = study_statistics(folder, plot, figure, **cli_options)
     if printing.output in STUDY_FORMATS:
-        click.echo(STUDY_FORMATS[printing.output](report), nl=False)
+        click.echo(STUDY_FORMATS[printing.output](report, table), nl=False)
     else:
-        printing.emit(report.model_dump(by_alias=True), partial(statistics_report, report))
+        printing.emit(report.model_dump(by_alias=True), partial(statistics_report, report, table))

@@ -28,7 +28,9 @@ def axes_of(families: Mapping[str, str]) -> dict[str, dict[str, str]]:
     """Return each instance's values on the axes of its family, given the family of each instance."""
     members: dict[str, dict[str, dict[str, str]]] = {}
     for instance, family in families.items():
-        members.setdefault(family, {})[instance] = _arguments(instance)
+        members.setdefault(family, {})[instance] = {
+            name: value for name, value in arguments_of(instance).items() if name not in _REPETITIONS
+        }
     values = {}
     for arguments in members.values():
         axes = _varying(list(arguments.values()))
@@ -49,8 +51,8 @@ def _number_or_text(text: str) -> int | float | str:
     return text
 
 
-def _arguments(instance: str) -> dict[str, str]:
-    """Return the arguments in a name, without its seed, and with a generator's defaults."""
+def arguments_of(instance: str) -> dict[str, str]:
+    """Return the arguments in a name, with its seed and a generator's defaults."""
     # A generator's argument may have spaces; a file's name has no seed.
     tokens = re.split(r" (?=\w+=)" if re.search(r" seed=\d+$", instance) else " ", instance)
     start = len(tokens)  # moves left over the trailing `name=value` tokens
@@ -64,7 +66,7 @@ def _arguments(instance: str) -> dict[str, str]:
             for parameter in FAMILIES[tokens[0]].parameters
         }
         arguments = defaults | arguments
-    return {name: value for name, value in arguments.items() if name not in _REPETITIONS}
+    return arguments
 
 
 def _varying(arguments: Iterable[Mapping[str, str]]) -> list[str]:

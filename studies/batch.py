@@ -136,9 +136,10 @@ def tabulate(
     )
     weights = {variant.name: variant.weight_by for variant in definition.variants}
     planned = [run.id for run in runs]
-    return Tabulated(
-        document, StudyContents(definition.name or "study", planned, versions(), weights, rows), table.cases()
+    contents = StudyContents(
+        definition.name or "study", planned, versions(), weights, rows, definition.control
     )
+    return Tabulated(document, contents, table.cases())
 
 
 class _Table(RunCounter):

@@ -48,6 +48,7 @@ class StudyContents(NamedTuple):
     versions: Mapping[str, str]
     weights: Mapping[str, str]
     rows: Mapping[str, Sequence[StudyRow]]
+    control: Mapping[str, object] = {}
 
     def rows_in_plan_order(self) -> list[StudyRow]:
         """Return the rows of all runs of the study that are done, in the order of its plan."""
@@ -138,7 +139,8 @@ class StudyFolder:
 
     def contents(self) -> StudyContents:
         """Read the folder's current contents."""
-        return StudyContents(self.name, self.planned, self.versions, self.weights, self.rows())
+        control = self._stored_manifest["study"].get("control", {})
+        return StudyContents(self.name, self.planned, self.versions, self.weights, self.rows(), control)
 
     def _parts(self) -> list[Path]:
         """Return the part files: compacted ones first, oldest first."""

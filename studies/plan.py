@@ -22,6 +22,7 @@ from ..instances.what_if.file import parse_profile, read_changes
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE
 from ..models.inputs.changes import ChangeSet, UseProfile
+from .controls import problem_of
 from .external import ExternalScheduler
 from .origins import Instance, digest_of, existing_path
 from .outputs import KnownOutputs, without_outputs
@@ -186,6 +187,9 @@ def plan_of(
         for scheduler in schedulers
         for seed in (study.seeds if scheduler == _OPTIMAL else (None,))
     ]
+    families = {run.instance.name: run.instance.family for run in runs}
+    if study.control and (problem := problem_of(families, study.control)):
+        raise InputError(file, "", "control", problem)
     check_schedulers((run.instance for run in runs), schedulers)
     return [replace(run, options=supplied.options) for run in runs] if supplied.options else runs
 

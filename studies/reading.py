@@ -12,6 +12,7 @@ from ..instances.parsing.raw_objects import to_json_value
 from ..models.errors import InputError
 from ..models.inputs.study_file import OpenbFiles, OwnScheduler, Source, StudyFile, StudyPart, Variant
 from ..models.validation.reading import first_error
+from .bundled import locate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def read_study(path: str | Path) -> tuple[str, StudyFile]:
-    """Read a study file.
+    """Read a study file, or the bundled study of that name.
 
     Returns
     -------
@@ -32,7 +33,7 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
     InputError
         If it is not a valid study file.
     """
-    file, document = load_document(path, "a study", "one study file")
+    file, document = load_document(locate(path), "a study", "one study file")
     raw = _floats_as_text(document)
     if not isinstance(raw, dict) or "instances" not in raw:
         raise InputError(file, "", "instances", "required in a study file (docs/studies.md)")
@@ -55,13 +56,13 @@ def _floats_as_text(value: Any, key: str = "") -> Any:
     """Convert YAML floats to their text, as versions and quantities need: `1.30` must not become `1.3`.
 
     The YAML loader returns a subclass of float that remembers its spelling. `key` is the field that holds
-    `value`. Under `with`, which holds a generator's arguments, floats stay numbers.
+    `value`. Under `with` and `control`, which hold a generator's arguments, floats stay numbers.
     """
     if isinstance(value, list):
         return [_floats_as_text(item) for item in value]
     if not isinstance(value, dict):
         return to_json_value(value)  # the spelling of a float; any other scalar as it is
-    if key == "with":
+    if key in ("with", "control"):
         return {name: _generator_argument(item) for name, item in value.items()}
     return {name: _floats_as_text(item, name) for name, item in value.items()}
 
@@ -76,7 +77,7 @@ def _generator_argument(value: Any) -> Any:
 def is_study(path: str | Path) -> bool:
     """Whether a file looks like a study file, valid or not: a map with `instances`."""
     try:
-        raw = single_document(*read_file(path, "one study file"), "a study")
+        raw = single_document(*read_file(locate(path), "one study file"), "a study")
     except InputError:
         return False
     return isinstance(raw, dict) and "instances" in raw and raw.get("kind", "Study") == "Study"

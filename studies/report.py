@@ -11,10 +11,12 @@ from ..models.results.study_report import FailedRun, StudyReport
 from ..models.results.study_row import conditions_in
 from ..models.tiers import base_name
 from .caveats import caveats_of
+from .controls import controls_of
 from .folder import StudyContents, StudyFolder
 from .measures import KNOWS_RUN_TIMES
 from .results import Result, paired_with_best, results_of, without_repetitions
 from .statistics.contests import contests
+from .statistics.effects import effects
 from .statistics.findings import findings
 from .statistics.gaps import gaps
 from .statistics.intervals import Intervals
@@ -25,7 +27,7 @@ from .statistics.survival import survival
 from .statistics.values import baseline_of, values
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
 _CORRECTED: Final = (
@@ -89,6 +91,7 @@ def statistics_of(
             *([_CORRECTED] if is_outdated else []),
             *(f"{name}: all seeds give the same runs, so they count as one instance" for name in repeated),
             *_notes(results),
+            *_without_control(results, contents.control),
             *(f"{row.instance}: {row.notes}" for row in skipped),
         ),
         simulated=bool(simulated),
@@ -108,6 +111,8 @@ def statistics_of(
         resamples=settings.resamples,
         seed=settings.seed,
         caveats=caveats_of(contents.rows_in_plan_order()),
+        control={name: str(value) for name, value in contents.control.items()},
+        effects=effects(results, contents.control, tiers, settings),
         findings=findings(results, reference, contents.weights, tiers),
         matchups=matchups(results, tiers),  # wins and losses between schedulers
         shares=shares(pairs, settings),  # how often a scheduler is optimal
@@ -148,6 +153,18 @@ def _notes(results: list[Result]) -> tuple[str, ...]:
     knowing = (f"schedulers that know the exact run times: {', '.join(informed)}",) if informed else ()
     return knowing + tuple(
         first + (f" (and {len(others)} more like it)" if others else "") for first, *others in notes.values()
+    )
+
+
+def _without_control(results: list[Result], control: Mapping[str, object]) -> list[str]:
+    """Return a note on the instances that the effects leave out, if there are any."""
+    families = {result.first_row.instance: result.first_row.family for result in results}
+    paired = controls_of(families, control) if control else families
+    unpaired = dict.fromkeys(family for instance, family in families.items() if instance not in paired)
+    return (
+        [f"instances without a control, and so without an effect, in: {', '.join(unpaired)}"]
+        if unpaired
+        else []
     )
 
 

@@ -352,6 +352,8 @@ class StudyFile(StudyPart):
     warm_start : bool
         Whether the search starts from the best plan of the users' schedulers. If it is not set, an existing
         folder keeps its setting.
+    control : mapping
+        One swept argument and its value in the instances that the others are compared with.
     """
 
     kind: Literal["Study"] = "Study"
@@ -367,6 +369,7 @@ class StudyFile(StudyPart):
     threads: int = Field(default=1, ge=1, le=10_000)
     extensions: Functions = ()
     warm_start: bool = True
+    control: dict[str, Annotated[Any, BeforeValidator(_scalar)]] = {}
 
     @model_validator(mode="before")
     @classmethod
@@ -393,6 +396,16 @@ class StudyFile(StudyPart):
         for name in self.schedulers:
             if rounds and isinstance(name, str) and BUILT_IN_SCHEDULERS[name].needs_scenario:
                 raise ValueError(f"{name} runs only over time, but instances[{rounds[0]}] is not a scenario")
+        return self
+
+    @model_validator(mode="after")
+    def _check_control(self) -> Self:
+        if len(self.control) > 1:
+            raise ValueError(f"control must name one argument, not {' and '.join(self.control)}")
+        if self.control and ("optimal" not in self.schedulers or len(self.schedulers) < 2):
+            raise ValueError(
+                "control compares losses against the optimum: list optimal and another scheduler"
+            )
         return self
 
     @model_validator(mode="after")

@@ -346,6 +346,40 @@ class Finding(PlanModel):
     families_lost: int
 
 
+class Effect(PlanModel):
+    """How much more a scheduler loses against the optimum than on the control (`studies.statistics.effects`).
+
+    Attributes
+    ----------
+    axes : mapping
+        As in `GreedyShare`.
+    is_control : bool
+        Whether these instances are the control. Their `mean` is then their `loss`.
+    n, failed : int
+        Pairs of an instance and its control, and further pairs that are left out because a run failed.
+    unproven : int
+        Pairs in which an optimum is not proven.
+    loss : float or None
+        The mean amount by which the scheduler is worse than the optimum, in the tier's own unit.
+    mean, low, high : float or None
+        The mean of that loss minus the control's, and its confidence interval.
+    """
+
+    variant: str
+    family: str
+    axes: dict[str, str]
+    scheduler: str
+    tier: str
+    is_control: bool
+    n: int
+    failed: int
+    unproven: int
+    loss: float | None
+    mean: float | None
+    low: float | None
+    high: float | None
+
+
 class StudyReport(DocumentModel):
     """All statistics of a study folder.
 
@@ -383,6 +417,8 @@ class StudyReport(DocumentModel):
     outdated: bool = False
     simulated: bool = False  # whether any instance is a scenario
     caveats: tuple[Caveat, ...] = ()
+    control: dict[str, str] = {}  # the swept argument and value of the study's control
+    effects: tuple[Effect, ...] = ()
     findings: tuple[Finding, ...] = ()
     matchups: tuple[Matchup, ...] = ()
     shares: tuple[GreedyShare, ...]

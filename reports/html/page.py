@@ -174,8 +174,8 @@ def study_page(study: Study) -> str:
     return _page("study.html.j2", {"kind": "study", "instances": rows}, variables)
 
 
-def statistics_page(report: StudyReport, figures: Mapping[str, bytes]) -> str:
-    """Return the page of a study's statistics.
+def statistics_page(report: StudyReport, figures: Mapping[str, bytes], table: str | None = None) -> str:
+    """Return the page of a study's statistics, or of one `table`.
 
     Parameters
     ----------
@@ -187,7 +187,7 @@ def statistics_page(report: StudyReport, figures: Mapping[str, bytes]) -> str:
     variables = {
         "title": report.study,
         "conclusion": statistics_conclusion(report),
-        "tables": tables(report),
+        "tables": tables(report, table),
         "images": images,
         "extensions": report.extensions,
     }

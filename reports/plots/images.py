@@ -78,8 +78,13 @@ def new_figure(*, width: float, height: float) -> Figure:
 def with_extensions(figure: Figure, extensions: Sequence[str]) -> Figure:
     """Name a result's extensions below its figure."""
     if extensions:
-        figure.supxlabel(f"Extensions: {', '.join(extensions)}", fontsize="small", wrap=True)
+        add_footnote(figure, f"Extensions: {', '.join(extensions)}")
     return figure
+
+
+def add_footnote(figure: Figure, text: str) -> None:
+    """Add a line below a figure."""
+    figure.supxlabel(f"{figure.get_supxlabel()}\n{text}".strip(), fontsize="small", wrap=True)
 
 
 def add_legend(figure: Figure, handles: Mapping[str, Artist]) -> None:

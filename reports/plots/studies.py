@@ -17,11 +17,13 @@ from ...models.errors import KubestowError
 from ...models.tiers import importance
 from ..studies.tables import scored_schedulers
 from ..studies.value_tables import featured_values
-from .images import add_legend, new_figure, render_figure, with_extensions
+from .images import add_footnote, add_legend, new_figure, render_figure, with_extensions
+from .study_effects import effect_panels, effects
 from .study_styles import (
     MAX_PANELS,
     error_bars,
     line_style,
+    name_omitted,
     parameter_label,
     place_ticks,
     scheduler_legend,
@@ -54,6 +56,8 @@ def figure_of(report: StudyReport, name: str, parameter: str | None = None) -> F
 
 
 def _figure(report: StudyReport, name: str, parameter: str | None) -> Figure:
+    if name == "effects":
+        return effects(report, parameter)
     if name == "values" or (
         name == "sweep" and (report.tier or (not report.shares and featured_values(report)))
     ):
@@ -61,7 +65,9 @@ def _figure(report: StudyReport, name: str, parameter: str | None) -> Figure:
     if name == "sweep":
         return sweep(report, parameter)
     if name not in _figure_specs(report):
-        raise KubestowError(f"figure: must be one of sweep, values, {', '.join(_figure_specs(report))}")
+        raise KubestowError(
+            f"figure: must be one of effects, sweep, values, {', '.join(_figure_specs(report))}"
+        )
     draw, has_data, reason = _figure_specs(report)[name]
     if not has_data:
         raise KubestowError(f"--figure {name}: {reason}")
@@ -74,7 +80,10 @@ def images_of(report: StudyReport) -> dict[str, bytes]:
         import matplotlib  # noqa: F401
     except ImportError:
         return {}
-    figures = {
+    figures: dict[str, Figure] = {}
+    if 0 < sum(map(len, effect_panels(report).values())) <= MAX_PANELS:
+        figures["Loss beyond the control"] = effects(report)
+    figures |= {
         f"Gap against {parameter}": sweep(report, parameter)
         for parameter in _swept_parameters(report)
         if len(_panels(report, parameter)) <= MAX_PANELS
@@ -116,16 +125,21 @@ def _swept_parameters(report: StudyReport) -> list[str]:
     return list(dict.fromkeys(name for summary in report.shares for name in summary.axes))
 
 
-def _panels(report: StudyReport, parameter: str) -> dict[str, list[GreedyShare]]:
-    """Return the summaries of each panel, by title. They differ only in `parameter` and their scheduler."""
+def _panels(report: StudyReport, parameter: str) -> dict[tuple[str, str], list[GreedyShare]]:
+    """Return the summaries of each panel, by title and horizontal axis. They differ in it and in scheduler.
+
+    A family that does not sweep `parameter` has its own first axis, or an empty one.
+    """
     several_variants = len({summary.variant for summary in report.shares}) > 1
-    panels: dict[str, list[GreedyShare]] = {}
+    panels: dict[tuple[str, str], list[GreedyShare]] = {}
     for summary in report.shares:
-        if summary.family is not None and parameter in summary.axes:
-            # The title is the family's name without this parameter, such as `packing pods=20`.
-            before, _, after = summary.family.rpartition(f" {parameter}={summary.axes[parameter]}")
-            title = before + after + (f", {summary.variant}" if several_variants else "")
-            panels.setdefault(title, []).append(summary)
+        if summary.family is not None:
+            axis = parameter if parameter in summary.axes else next(iter(summary.axes), "")
+            title = summary.family
+            if axis:  # the title is the family's name without it, such as `packing pods=20`
+                title = "".join(title.rsplit(f" {axis}={summary.axes[axis]}", 1))
+            title += f", {summary.variant}" if several_variants else ""
+            panels.setdefault((title, axis), []).append(summary)
     return panels
 
 
@@ -148,11 +162,11 @@ def sweep(report: StudyReport, parameter: str | None = None) -> Figure:
     rows = math.ceil(len(panels) / columns)
     figure = new_figure(width=max(4.5, 3.0 * columns), height=0.7 + 2.4 * rows)
     styles = scheduler_styles(scored_schedulers(report))
-    for number, (title, summaries) in enumerate(panels.items()):
+    for number, ((title, axis), summaries) in enumerate(panels.items()):
         axes = figure.add_subplot(rows, columns, number + 1, sharey=figure.axes[0] if number else None)
-        _plot_mean_gaps(axes, summaries, parameter, styles)
+        _plot_mean_gaps(axes, summaries, axis, styles)
         axes.set_title(" ".join(title.split()), fontsize=9)
-        axes.set_xlabel(parameter_label(parameter))
+        axes.set_xlabel(parameter_label(axis))
         axes.grid(axis="y", color="#e4e4e4")
         axes.yaxis.set_major_formatter(lambda fraction, _: f"{100 * fraction:g}")
         if number % columns == 0:
@@ -160,6 +174,7 @@ def sweep(report: StudyReport, parameter: str | None = None) -> Figure:
     tops = [item.gap_high or item.gap or 0.0 for summaries in panels.values() for item in summaries]
     highest = max(tops) or 0.01  # if all gaps are 0, show the axis up to 1 %
     figure.axes[0].set_ylim(-0.04 * highest, 1.08 * highest)
+    name_omitted(figure, report, (item.family for item in report.shares), "without an optimum")
     scheduler_legend(figure, styles)
     return figure
 
@@ -168,10 +183,16 @@ def _plot_mean_gaps(
     axes: Axes, summaries: Sequence[GreedyShare], parameter: str, styles: Mapping[str, Mapping[str, Any]]
 ) -> None:
     """Draw one panel of `sweep`: a line with error bars for each scheduler."""
-    positions = place_ticks(axes, list(dict.fromkeys(summary.axes[parameter] for summary in summaries)))
+    positions = place_ticks(
+        axes, list(dict.fromkeys(summary.axes.get(parameter, "") for summary in summaries))
+    )
     for scheduler, style in styles.items():
         by_position = {
-            positions[summary.axes[parameter]]: (summary.gap or 0.0, summary.gap_low, summary.gap_high)
+            positions[summary.axes.get(parameter, "")]: (
+                summary.gap or 0.0,
+                summary.gap_low,
+                summary.gap_high,
+            )
             for summary in summaries
             if summary.scheduler == scheduler
         }
@@ -198,6 +219,7 @@ def survival(report: StudyReport) -> Figure:
     axes.set_ylabel("share of runs without a proof")
     axes.set_xlim(left=0)
     axes.set_ylim(0, 1.02)
+    _name_simulations(figure, report)
     add_legend(figure, lines)
     return figure
 
@@ -219,8 +241,14 @@ def profiles(report: StudyReport) -> Figure:
     axes.set_xlabel("time / fastest time")
     axes.set_ylabel("share of problems proven")
     axes.set_ylim(0, 1.02)
+    _name_simulations(figure, report)
     add_legend(figure, lines)
     return figure
+
+
+def _name_simulations(figure: Figure, report: StudyReport) -> None:
+    if report.simulated:
+        add_footnote(figure, "Not shown: simulations, which have no proof")
 
 
 def _tier_rows(report: StudyReport) -> list[tuple[str, str, str]]:
@@ -266,5 +294,6 @@ def gaps(report: StudyReport) -> Figure:
         for number in range(1, len(rows)):
             axes.axhline(number - 0.5, color="#e4e4e4", linewidth=0.8)
         axes.set_xlabel(f"mean gap in {tier_label(tier)}, {100 * report.confidence:g} % interval")
+    name_omitted(figure, report, (family for _, family, _ in _tier_rows(report)), "without a gap")
     scheduler_legend(figure, styles, linestyle="none")
     return figure

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import math
+from textwrap import fill
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.tiers import base_name, level_tier, priority_of
-from .images import add_legend
+from .images import add_footnote, add_legend
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from matplotlib.axes import Axes
     from matplotlib.figure import Figure
+
+    from ...models.results.study_report import StudyReport
 
 # Okabe and Ito's colours, which readers with a colour vision deficiency can tell apart. Markers and dashes
 # do the same in greyscale.
@@ -70,6 +73,16 @@ def scheduler_legend(figure: Figure, styles: Mapping[str, Mapping[str, Any]], **
     from matplotlib.lines import Line2D
 
     add_legend(figure, {name: Line2D([], [], **{**style, **overrides}) for name, style in styles.items()})
+
+
+def name_omitted(figure: Figure, report: StudyReport, drawn: Iterable[str | None], reason: str) -> None:
+    """Name the study's families that are not `drawn` below a figure, after the reason."""
+    families = (*(item.family for item in report.values), *(item.family for item in report.shares))
+    shown = {None, *drawn}
+    if omitted := dict.fromkeys(str(family) for family in families if family not in shown):
+        note = fill(f"Not shown, {reason}: {'; '.join(omitted)}", int(13 * figure.get_figwidth()))
+        add_footnote(figure, note)
+        figure.set_figheight(figure.get_figheight() + 0.15 * len(note.splitlines()))
 
 
 def error_bars(points: Sequence[tuple[float, float | None, float | None]]) -> list[list[float]]:

@@ -17,6 +17,7 @@ from .study_styles import (
     MAX_PANELS,
     error_bars,
     include_zero,
+    name_omitted,
     parameter_label,
     place_ticks,
     scheduler_legend,
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
     from matplotlib.figure import Figure
 
-    from ...models.results.study_report import Difference, StudyReport, TierValue
+    from ...models.results.study_report import Difference, Effect, StudyReport, TierValue
 
 _BOUND: Final[Mapping[str, Any]] = {"color": "#777777", "linestyle": ":", "marker": "_", "markersize": 14}
 
@@ -88,7 +89,7 @@ def values(report: StudyReport, parameter: str | None = None) -> Figure:
         axes.set_title(" ".join(title.split()), fontsize=9)
         lines = _lines(axes, items, axis, names, styles)
         for name, line in lines.items():
-            _plot_intervals(axes, line, size, styles[name])
+            plot_intervals(axes, line, size, styles[name])
             _plot_bounds_and_failures(axes, line, size, styles[name])
         better = "higher" if items[0].sense == "max" else "lower"
         _label_values(axes, f"{fill(words + unit, width=24, break_long_words=False)}\n({better} is better)")
@@ -101,7 +102,7 @@ def values(report: StudyReport, parameter: str | None = None) -> Figure:
             axes.axhline(0, color="#777777", linewidth=0.8)
             for name, line in lines.items():
                 paired = {x: differences[_key(item)] for x, item in line.items() if _key(item) in differences}
-                _plot_intervals(axes, paired, size, styles[name])
+                plot_intervals(axes, paired, size, styles[name])
             _label_values(
                 axes, "paired difference\n" + fill(f"from {baseline}{unit.replace('%', 'points')}", 20)
             )
@@ -112,6 +113,8 @@ def values(report: StudyReport, parameter: str | None = None) -> Figure:
     for same_measure in scales.values():
         _share_scale(same_measure)
     figure.align_ylabels()
+    drawn = (item.family for items in panels.values() for item in items)
+    name_omitted(figure, report, drawn, "without these tiers")
     has_bound = any(item.bound is not None for items in panels.values() for item in items)
     scheduler_legend(figure, {**styles, **({"bound": _BOUND} if has_bound else {})})
     return figure
@@ -181,16 +184,22 @@ def _lines(
     return {name: {x: line[x] for x in sorted(line)} for name, line in lines.items()}
 
 
-def _plot_intervals(
-    axes: Axes, line: Mapping[float, TierValue | Difference], unit: float, style: Mapping[str, Any]
+def plot_intervals(
+    axes: Axes,
+    line: Mapping[float, TierValue | Difference | Effect],
+    unit: float,
+    style: Mapping[str, Any],
+    *,
+    is_crowded: bool = False,
 ) -> None:
+    """Draw means with their intervals. Lines are set side by side if they are many or `is_crowded`."""
     if any(item.mean is not None for item in line.values()):
         points = [
             (math.nan if item.mean is None else item.mean, item.low, item.high) for item in line.values()
         ]
         bars = [[length / unit for length in side] for side in error_bars(points)]
         axes.errorbar(list(line), [mean / unit for mean, _, _ in points], bars, capsize=3, **style)
-    if len(line) > 1 and len(axes.containers) > 2:
+    if is_crowded or (len(line) > 1 and len(axes.containers) > 2):
         _set_side_by_side(axes)
 
 

@@ -11,7 +11,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.csv_cells import cell
-from ..terminal.output import section
+from .narrow import TerminalTable
 from .opening import caveat_lines, caveat_table
 from .tables import conclusion, tables
 
@@ -39,29 +39,23 @@ _CURVE_AXES: Final = {"steps": "seconds", "points": "ratio"}
 CSV_COLUMNS: Final = ("statistic", *_LABEL_FIELDS, "n", "measure", "at", "value")
 
 
-def statistics_report(report: StudyReport) -> RenderableType:
-    """Return the conclusion and all tables as a terminal report."""
+def statistics_report(report: StudyReport, name: str | None = None) -> RenderableType:
+    """Return the conclusion and all tables, or that of a `name`, as a terminal report."""
     parts: list[RenderableType] = [Text(conclusion(report), style="bold")]
-    for table in tables(report):
+    for table in tables(report, name):
         if table == caveat_table(report):  # as lines, which are never cut
             parts += (Text(f"  {line}") for [line] in table.rows)
             continue
-        parts += section(
-            table.title,
-            table.columns,
-            table.rows,
-            right_aligned=range(table.text_columns, len(table.columns)),
-            plural_noun="rows",
-        )
+        parts.append(TerminalTable(table))
         if table.note:
             parts.append(Text(f"  {table.note}", style="dim"))
     return Group(*parts)
 
 
-def statistics_markdown(report: StudyReport) -> str:
-    """Return all tables in GitHub's Markdown."""
-    parts = [f"# {_escape_markdown(conclusion(report))}\n"]
-    for table in tables(report):
+def statistics_markdown(report: StudyReport, name: str | None = None) -> str:
+    """Return the conclusion and all tables, or only that of a `name`, in GitHub's Markdown."""
+    parts = [] if name else [f"# {_escape_markdown(conclusion(report))}\n"]
+    for table in tables(report, name):
         rules = ["---"] * table.text_columns + ["---:"] * (len(table.columns) - table.text_columns)
         lines = [table.columns, rules, *table.rows]
         cells = "\n".join(f"| {' | '.join(map(_escape_markdown, line))} |" for line in lines)
@@ -70,15 +64,24 @@ def statistics_markdown(report: StudyReport) -> str:
     return "\n".join(parts)
 
 
-def statistics_latex(report: StudyReport) -> str:
-    r"""Return all tables as LaTeX that takes `\usepackage{booktabs}`, a table environment each."""
-    lines = [f"% {' '.join(conclusion(report).split())}", *map(_latex_table, tables(report)), ""]
+def statistics_latex(report: StudyReport, name: str | None = None) -> str:
+    r"""Return all tables, or that of a `name`, as LaTeX that takes `\usepackage{booktabs}`."""
+    lines = [f"% {' '.join(conclusion(report).split())}", *map(_latex_table, tables(report, name)), ""]
     return "\n".join(lines)
 
 
-def statistics_csv(report: StudyReport) -> str:
-    """Return all statistics as one tidy CSV: a line for each number, with its sample size `n`."""
+def statistics_csv(report: StudyReport, name: str | None = None) -> str:
+    """Return all statistics as one tidy CSV: a line for each number, with its sample size `n`.
+
+    With a `name`, return the cells of that table instead.
+    """
     file = io.StringIO()
+    if name is not None:
+        for table in tables(report, name):
+            csv.writer(file, lineterminator="\n").writerows(
+                map(_csv_cell, row) for row in (table.columns, *table.rows)
+            )
+        return file.getvalue()
     writer = csv.DictWriter(file, CSV_COLUMNS, lineterminator="\n")
     writer.writeheader()
     document = report.model_dump(by_alias=False)
@@ -92,6 +95,7 @@ def statistics_csv(report: StudyReport) -> str:
         "survival",
         "profiles",
         "findings",
+        "effects",
     ):
         for item in document[statistic]:
             names = {name: cell(item[name]) for name in _LABEL_FIELDS if item.get(name) is not None}
@@ -108,11 +112,16 @@ def statistics_csv(report: StudyReport) -> str:
     return file.getvalue()
 
 
+def _csv_cell(text: str) -> object:
+    """Keep negative numbers and their intervals, which `cell` would quote as formulas."""
+    return text if re.fullmatch(r"-\d[-\d.,() %to]*", text) else cell(text)
+
+
 def _numbers(item: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     """Yield the CSV cells of each number in a statistic, including the points of its curve."""
     for name, value in item.items():
         if isinstance(value, (int, float)) and name not in ("n", "priority"):
-            yield {"measure": name, "value": value}
+            yield {"measure": name, "value": int(value) if isinstance(value, bool) else value}
         axis = _CURVE_AXES.get(name)
         if axis:
             for point in value:

@@ -50,7 +50,13 @@ def rights_clause(caveats: Sequence[Caveat]) -> str:
 
 def caveat_table(report: StudyReport) -> Table:
     """Return the caveats as a table of one column."""
-    return Table("Caveats", ("caveat",), [(line,) for line in caveat_lines(report.caveats)], text_columns=1)
+    return Table(
+        "Caveats",
+        ("caveat",),
+        [(line,) for line in caveat_lines(report.caveats)],
+        text_columns=1,
+        name="caveats",
+    )
 
 
 def finding_table(report: StudyReport) -> Table:
@@ -76,7 +82,7 @@ def finding_table(report: StudyReport) -> Table:
         note += f"; intervals from fewer than {_MIN_INSTANCES} instances are unreliable"
     note += f"; times within {RESOLUTION_SECONDS:g} s tie" if report.simulated else ""
     note += f"; {count(len(report.notes), 'note')} at the end" if report.notes else ""
-    return Table(f"Against {baseline}", columns, rows, text_columns=3, note=note)
+    return Table(f"Against {baseline}", columns, rows, text_columns=3, note=note, name="findings")
 
 
 def _mean(tier: str, value: float | None) -> str:

@@ -21,6 +21,10 @@ class Table(NamedTuple):
     rows : sequence of sequences of str
     text_columns : int
         The number of leading text columns; the rest are numeric.
+    name : str
+        Selects it in `--table`.
+    second_half : int
+        The column before which it is best split in a narrow terminal; 0 for none.
     """
 
     title: str
@@ -28,6 +32,8 @@ class Table(NamedTuple):
     rows: Sequence[Sequence[str]]
     text_columns: int
     note: str = ""
+    name: str = ""
+    second_half: int = 0
 
 
 def interval_heading(report: StudyReport) -> str:

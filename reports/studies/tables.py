@@ -6,6 +6,7 @@ instances from one source. A *tier* is one level of the lexicographic objective.
 
 Each list of statistics in a `StudyReport` has its own table:
 
+- `effects`: losses against the optimum, beyond those on a control (`effect_table`).
 - `matchups`: wins, ties and losses of one scheduler against another.
 - `shares`: summaries of how often a scheduler is optimal, and of its mean gap to the best plan.
 - `gaps`: how far a scheduler is behind in each tier.
@@ -20,7 +21,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ...models.errors import KubestowError
 from ..terminal.text import count, truncate
+from .effect_table import effect_table
 from .opening import caveat_table, finding_table, rights_clause
 from .progress import duration
 from .table import Table, format_p_value, interval_heading
@@ -92,13 +95,29 @@ def _optimality_headline(report: StudyReport, scheduler: str) -> str:
     return f"{scheduler} is behind the best plan in {behind} of {rounds} and proven optimal in {optimal}"
 
 
-def tables(report: StudyReport) -> list[Table]:
-    """Return all tables that have rows, in the order in which they are read."""
+def tables(report: StudyReport, name: str | None = None) -> list[Table]:
+    """Return the tables that have rows, in the order in which they are read; or only that of a `name`.
+
+    Raises
+    ------
+    KubestowError
+        If there is none of that name.
+    """
+    all_tables = _all_tables(report)
+    if name is None:
+        return all_tables
+    if selected := [table for table in all_tables if table.name == name]:
+        return selected
+    names = dict.fromkeys(table.name for table in all_tables)
+    raise KubestowError(f"table {name} is not in this report; choose from {', '.join(names) or 'none'}")
+
+
+def _all_tables(report: StudyReport) -> list[Table]:
     closing_tables = [
         _failed_run_table(report),
-        Table("Notes", ("note",), [(note,) for note in report.notes], text_columns=1),
+        Table("Notes", ("note",), [(note,) for note in report.notes], text_columns=1, name="notes"),
     ]
-    opening_tables = [caveat_table(report), finding_table(report)]
+    opening_tables = [caveat_table(report), effect_table(report), finding_table(report)]
     if report.tier:
         opening_tables += [_contest_table(report)] if len(report.contests) > 1 and not report.findings else []
         return [
@@ -136,7 +155,10 @@ def _without_single_variant(report: StudyReport, table: Table) -> Table:
     if len(variants) != 1 or table.columns[0] != "variant" or table.text_columns == 1:
         return table
     return table._replace(
-        columns=table.columns[1:], rows=[row[1:] for row in table.rows], text_columns=table.text_columns - 1
+        columns=table.columns[1:],
+        rows=[row[1:] for row in table.rows],
+        text_columns=table.text_columns - 1,
+        second_half=max(table.second_half - 1, 0),
     )
 
 
@@ -160,6 +182,7 @@ def _matchup_table(report: StudyReport, *, by_family: bool) -> Table:
         rows,
         text_columns=len(names),
         note="p: two-sided paired sign test; Holm p: corrected for this table; a failed or invalid run loses",
+        name="matchups-by-family" if by_family else "matchups",
     )
 
 
@@ -180,7 +203,8 @@ def _optimality_table(report: StudyReport, summaries: Sequence[GreedyShare], *, 
         )
         note += f"; {count(unproven, 'best plan')} unproven (unknown: ties with those)"
     title = "Gap to the optimum" + (", by family" if by_family else "")
-    return Table(title, tuple(columns), rows, text_columns=len(label_columns), note=note)
+    name = "gaps-by-family" if by_family else "gaps"
+    return Table(title, tuple(columns), rows, len(label_columns), note, name, columns.index("mean gap"))
 
 
 def _optimality_row(summary: GreedyShare, *, by_family: bool) -> tuple[str, ...]:
@@ -223,6 +247,7 @@ def _tier_gap_table(report: StudyReport, scheduler: str) -> Table:
         rows,
         text_columns=3,
         note=f"n: instances that agree in all higher tiers; {method}; only tiers with a gap",
+        name=f"behind-{scheduler}",
     )
 
 
@@ -247,6 +272,7 @@ def _contest_table(report: StudyReport) -> Table:
         rows,
         text_columns=3,
         note="p: two-sided sign test over decided instances; Holm p: corrected for this table",
+        name="variants",
     )
 
 
@@ -268,6 +294,7 @@ def _time_to_proof_table(report: StudyReport) -> Table:
         rows,
         text_columns=1,
         note="Kaplan-Meier; a run without a proof is censored when it ends",
+        name="survival",
     )
 
 
@@ -289,6 +316,7 @@ def _profile_table(report: StudyReport) -> Table:
         rows,
         text_columns=1,
         note="Dolan-Moré, seconds to proof; n: instances and seeds that every variant has run",
+        name="profiles",
     )
 
 
@@ -299,4 +327,6 @@ def _fraction_proven(profile: Profile, factor: float) -> float:
 
 def _failed_run_table(report: StudyReport) -> Table:
     rows = [(run.instance, run.scheduler, run.variant, run.error) for run in report.failed]
-    return Table("Failed runs", ("instance", "scheduler", "variant", "reason"), rows, text_columns=4)
+    return Table(
+        "Failed runs", ("instance", "scheduler", "variant", "reason"), rows, text_columns=4, name="failed"
+    )

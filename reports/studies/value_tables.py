@@ -135,6 +135,8 @@ def _value_table(items: Sequence[tuple[TierValue, Sequence[Difference]]]) -> Tab
         [columns[k] for k in shown],
         [[row[k] for k in shown] for row in rows],
         text_columns=sum(k < 3 for k in shown),
+        name=first.tier,
+        second_half=sum(k < columns.index("against") for k in shown),
     )
 
 

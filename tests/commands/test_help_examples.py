@@ -16,6 +16,7 @@ from support.runners.apply import cluster_of
 
 from kubestow.cli import main
 from kubestow.instances import catalogue
+from kubestow.studies.bundled import locate
 
 CASE = json.dumps(
     {
@@ -70,6 +71,11 @@ def folder(tmp_path_factory):
     documents, _ = cluster_of((folder / "cluster.yaml").read_text(), folder)
     (folder / "cluster.yaml").write_text("\n".join(map(json.dumps, documents)))
     (folder / "study.yaml").write_text("instances: [tuesday.yaml]")
+    # A file takes precedence over the bundled study of its name, which would run for minutes.
+    bundled = Path(locate("five-constraints")).read_text()
+    (folder / "five-constraints").write_text(
+        bundled.replace("seeds: 20", "seeds: 1").replace(", 1.1, 1.3]", "]")
+    )
     (folder / "costs.yaml").write_text("costs: {addNode: 3}")
     spare = {
         "kind": "Node",
