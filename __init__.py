@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from .api.changes import consolidate, drain, provision, rebalance, suggest, what_if
     from .api.clusters import Cluster, cluster, generate, live, load
     from .api.constraints import constraint, placement_plugin, reserve_plugin, score_plugin, tier
+    from .api.model import Model, encode
     from .api.results import (
         Answer,
         Checked,
@@ -57,6 +58,7 @@ __all__ = [
     "Fitted",
     "HintPlugin",
     "KubestowError",
+    "Model",
     "Pending",
     "Placement",
     "PlacementGenerator",
@@ -83,6 +85,7 @@ __all__ = [
     "devices",
     "devices_after",
     "drain",
+    "encode",
     "explain",
     "fit",
     "generate",
@@ -119,6 +122,7 @@ _EXPORTS = {
     "api.changes": ("consolidate", "drain", "provision", "rebalance", "suggest", "what_if"),
     "api.clusters": ("Cluster", "cluster", "generate", "live", "load"),
     "api.constraints": ("constraint", "placement_plugin", "reserve_plugin", "score_plugin", "tier"),
+    "api.model": ("Model", "encode"),
     "api.results": (
         "Answer",
         "Checked",

@@ -83,6 +83,7 @@ nav:
           - python.md
           - extend.md
           - tutorials/first-round.ipynb
+          - tutorials/model.ipynb
           - tutorials/fragmentation.ipynb
   - Concepts:
       - model.md

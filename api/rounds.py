@@ -158,6 +158,12 @@ def greedy(
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
+def explained_solution(cluster: Cluster, solved: SolvedRound) -> Solution:
+    """Wrap another scheduler's replayed plan, with its causes and notes."""
+    plan = solved.plan.model_copy(update=_explanation(cluster, solved))
+    return _solution(cluster, replace(solved, plan=plan), topology=False)
+
+
 def _explanation(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> dict[str, Any]:
     """Return a plan's preconditions, root causes, broken gangs and notes."""
     from ..outcomes.applying.preconditions import with_preconditions

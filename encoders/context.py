@@ -44,6 +44,8 @@ class Context:
         """The custom rules that rows cannot express exactly (`custom.is_row`), as `constraint NAME`."""
         self.rows_by_rule: list[tuple[str, range]] = []
         """The name of each encoded family or preference, with the indices of its constraints."""
+        self.n_variables_by_rule: dict[str, int] = {}
+        """The number of variables that each of them has added."""
         names = problem.cluster.node_names
         pods = problem.cluster.pods
         self.counts: dict[tuple[int, int], cp_model.IntVar] = {}
@@ -193,7 +195,7 @@ class Context:
         if victim.size == 1:
             return variable
         if victim.index not in self._evicted_literals:
-            literal = self.model.new_bool_var(f"gone[{victim.index}]")
+            literal = self.model.new_bool_var(f"gone[{self.problem.cluster.pods[victim.pod].key}]")
             self.model.add(variable >= victim.size * literal)
             self._evicted_literals[victim.index] = literal
         return self._evicted_literals[victim.index]

@@ -16,9 +16,9 @@ import numpy as np
 from ..encoders.build import build_problem
 from ..encoders.linear import HIGHEST, LOWEST
 from ..models.errors import KubestowError
-from ..models.extensions import ACTIVE
 from ..models.tiers import CUSTOM_TIERS
 from .bounds.lp_relaxation import linearise, row_origins
+from .model.families import name_rows
 from .model.round_model import RoundModel
 
 if TYPE_CHECKING:
@@ -47,17 +47,12 @@ def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path:
     for above in takewhile(lambda each: each.name != tier, solved.plan.tiers):
         if above.name in CUSTOM_TIERS and above.name not in model.goals:
             raise KubestowError(f"{path}: tier {above.name} precedes {tier} but has no encoder; give it one")
+    name_rows(model.context)
     cp = model.context.model
     goal = model.goals[tier]
     for k, name in enumerate(names[: names.index(tier)], start=1):
         model.require_at_least_as_good({each: values[each] for each in names[:k]})
         cp.proto.constraints[model.constraints - 1].name = name  # the constraint that was just added
-    for rule, rows in model.context.rows_by_rule:
-        is_custom = any(extension.name == rule for extension in ACTIVE)
-        for number, index in enumerate(rows):
-            row = cp.proto.constraints[index]
-            if is_custom or not row.name:
-                row.name = f"{rule}[{row.name or number}]"
     if path.endswith(".mps"):
         if rules := model.context.nonlinear_rules:
             raise KubestowError(

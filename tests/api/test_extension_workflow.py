@@ -123,7 +123,7 @@ def test_exported_rows_name_their_rule(tmp_path):
     with power_feed():
         ks.solve(HALL, workers=1, export_model=tmp_path / "model.mps")
     text = (tmp_path / "model.mps").read_text()
-    assert " L PowerFeed[0]" in text
+    assert " L PowerFeed[y[" in text
     assert " row" not in text
 
 

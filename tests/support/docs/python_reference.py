@@ -11,6 +11,7 @@ import kubestow
 from kubestow.api.builders.nodes import NodeBuilder
 from kubestow.api.builders.pods import PodBuilder
 from kubestow.api.builders.policies import BudgetBuilder
+from kubestow.api.model import ModelTier, PodCount
 from kubestow.api.results import Result
 from kubestow.api.search import Search
 from kubestow.models.eviction_limits import EvictionLimits
@@ -43,6 +44,8 @@ def sections():
         "Functions": [item for item in exported if item not in classes],
         "Classes": [
             *(item for item in classes if not issubclass(item, Result)),
+            ModelTier,
+            PodCount,
             NodeView,
             PodView,
             JobView,
