@@ -16,7 +16,7 @@ from pydantic import BaseModel
 
 from ..models.errors import KubestowError
 from ..models.extensions import ACTIVE, Extension
-from ..models.plan_model import DocumentModel, VerdictCondition, versioned
+from ..models.plan_model import DocumentModel, VerdictCondition
 from ..reports.terminal.view import EVERYTHING, View
 from .frames import Frame, frame
 from .notes import with_notes_and_conditions
@@ -228,11 +228,15 @@ class Solution(Result):
         ]
         return self._frame([*placed, *unscheduled])
 
-    def to_manifest(self, *, bypass_pdbs: bool = False, accept_conditions: bool = False) -> str:
+    def to_manifest(
+        self, *, plain: bool = False, bypass_pdbs: bool = False, accept_conditions: bool = False
+    ) -> str:
         """Return the API requests that apply the plan, as YAML (docs/apply.md).
 
         Parameters
         ----------
+        plain : bool
+            Return its Bindings, nominations and Evictions instead. A plan without UIDs always does.
         bypass_pdbs : bool
             Delete the victims that the Eviction API refuses. By default such a plan is refused.
         accept_conditions : bool
@@ -241,23 +245,30 @@ class Solution(Result):
         Raises
         ------
         InputError
-            If the plan cannot be applied, for example because its pods have no uids.
+            If the plan may not be applied, for example because it is not admissible.
         """
-        from ..outcomes.applying.deferred import admission_conditions
-        from ..planners.apply.reading import refuse, require_unconditional
-        from ..planners.apply.requests import requests_of
-        from ..planners.apply.shell import comment
-        from ..reports.files.document import as_yaml
-        from ..reports.rounds.conditions import condition_text
+        from .applying import plan_manifest
 
-        refuse(self.plan.instance, self.plan, bypass_pdbs=bypass_pdbs)
-        if not accept_conditions:
-            conditions = (*self.plan.conditions, *admission_conditions(self.plan))
-            require_unconditional(self.plan.instance, list(map(condition_text, conditions)))
-        requests = as_yaml([versioned(request.document()) for request in requests_of(self.plan)])
-        if not self.extensions:
-            return requests
-        return comment(f"Extensions: {', '.join(self.extensions)}") + "\n" + requests
+        return plan_manifest(
+            self.plan, plain=plain, bypass_pdbs=bypass_pdbs, accept_conditions=accept_conditions
+        )
+
+    def cluster_after(self) -> Cluster:
+        """Return the next round: placed and nominated pods run, and victims with a controller are pending.
+
+        Raises
+        ------
+        KubestowError
+            If the solution was pickled or read from a file, and so lacks its cluster.
+        """
+        from ..comparison.next_round import after_plan
+        from .clusters import Cluster
+
+        if self not in ORIGINS:
+            raise KubestowError(
+                "the solution lacks its cluster; call cluster_after in the process that solved it"
+            )
+        return Cluster(after_plan(ORIGINS[self][0], self.plan))
 
 
 @dataclass(frozen=True, eq=False, repr=False)

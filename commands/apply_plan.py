@@ -27,6 +27,7 @@ Examples:
   kubestow apply-plan plan.json
   kubestow apply-plan plan.json -o script > plan.sh
   kubestow apply-plan plan.json -o yaml
+  kubestow apply-plan plan.json -o manifest
   kubestow apply-plan comparison.json --scheduler optimal -o json
   kubestow solve cluster.json -o json | kubestow apply-plan - -o script
 """,
@@ -62,7 +63,7 @@ Examples:
     is_flag=True,
     help="Apply a conditional answer, once you have checked its conditions. By default it is refused.",
 )
-@printing("script", "json", "yaml")
+@printing("script", "manifest", "json", "yaml")
 def apply_plan(
     plan: str,
     scheduler: str | None,
@@ -74,15 +75,33 @@ def apply_plan(
 ) -> None:
     """Print the steps or the script that apply a plan.
 
-    PLAN is the JSON or YAML output of `solve`, `compare`, `drain`, `rebalance` or `provision --consolidate`
-    for a real cluster; `-` is standard input. kubestow itself sends nothing, and the script is a dry run
-    unless it is run as `APPLY=1 sh plan.sh` (docs/apply.md).
+    PLAN is the JSON or YAML output of `solve`, `compare`, `drain`, `rebalance` or `provision --consolidate`;
+    `-` is standard input. kubestow itself sends nothing, and the script is a dry run unless it is run as
+    `APPLY=1 sh plan.sh` (docs/apply.md). A plan without UIDs gives plain Kubernetes objects, as with
+    `-o manifest`, and no script.
     """
-    from ..api.applying import steps_of
+    from ..api.applying import PlainObjects, steps_of
+    from ..reports.files.document import as_json
 
     steps = steps_of(
-        plan, scheduler, steering, nodes, bypass_pdbs=bypass_pdbs, accept_conditions=accept_conditions
+        plan,
+        scheduler,
+        steering,
+        nodes,
+        bypass_pdbs=bypass_pdbs,
+        accept_conditions=accept_conditions,
+        output=printing.output,
     )
+    if isinstance(steps, PlainObjects):
+        if printing.output != "manifest":
+            note("the plan has no UIDs, so these are its plain objects; a script needs a snapshot or --live")
+        if printing.output != "json":
+            click.echo(steps.yaml(), nl=False)
+            return
+        for remark in steps.remarks:
+            note(remark)
+        click.echo(as_json({"apiVersion": "v1", "kind": "List", "items": steps.objects}), nl=False)
+        return
     if steps.extensions:
         note(f"the plan was made with extensions: {', '.join(steps.extensions)}")
     if steps.warning:

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
 
 def with_preconditions(plan: Plan, cluster: Cluster) -> Plan:
-    """Add preconditions to a plan, unless it cannot be applied because its pods have no uids."""
+    """Add preconditions to a plan, unless it can have no script because its pods have no uids."""
     if plan.objects is None or not all(pod.uid or pod.needs_admission for pod in plan.objects.pods):
-        return plan
+        return with_dependants_deferred(plan, cluster.snapshot)
     snapshot = cluster.snapshot
     update = {
         "preconditions": preconditions(snapshot, plan.steps),

@@ -33,7 +33,14 @@ def read_answer(path: str) -> tuple[str, dict[str, Any]]:
     return read_result(path, _EXPECTED)
 
 
-def plan_in(file: str, document: dict[str, Any], scheduler: str | None, *, bypass_pdbs: bool = False) -> Plan:
+def plan_in(
+    file: str,
+    document: dict[str, Any],
+    scheduler: str | None,
+    *,
+    bypass_pdbs: bool = False,
+    needs_uids: bool = True,
+) -> Plan:
     """Return the plan in a plan or comparison document.
 
     Parameters
@@ -65,7 +72,7 @@ def plan_in(file: str, document: dict[str, Any], scheduler: str | None, *, bypas
         raise InputError(file, "", where, f"is not {_EXPECTED}: {first_error['msg']}") from None
     if scheduler not in (None, plan.scheduler):
         raise InputError(file, "", "scheduler", f"is {plan.scheduler}, not {scheduler}")
-    refuse(file, plan, bypass_pdbs=bypass_pdbs)
+    refuse(file, plan, bypass_pdbs=bypass_pdbs, needs_uids=needs_uids)
     return plan
 
 
@@ -79,7 +86,7 @@ def require_unconditional(file: str, conditions: Sequence[str]) -> None:
         )
 
 
-def refuse(file: str, plan: Plan, *, bypass_pdbs: bool = False) -> None:
+def refuse(file: str, plan: Plan, *, bypass_pdbs: bool = False, needs_uids: bool = True) -> None:
     """Reject a plan that may not or cannot be applied; `bypass_pdbs` lets it delete pods past their PDBs.
 
     Raises
@@ -117,7 +124,7 @@ def refuse(file: str, plan: Plan, *, bypass_pdbs: bool = False) -> None:
             ambiguous = "must have either a volume or a node to provision one for"
             raise InputError(file, f"PersistentVolumeClaim {volume.claim}", "objects", ambiguous)
     for kind, key, uid in _named_objects(plan, objects):
-        require_valid_name(file, kind, key, uid)
+        require_valid_name(file, kind, key, uid if needs_uids else None)
     require_valid_nodes(file, plan.preconditions)
     if plan.preconditions:
         for pod in objects.pods:
@@ -128,9 +135,15 @@ def refuse(file: str, plan: Plan, *, bypass_pdbs: bool = False) -> None:
         require_safe_text(file, f"Pod {pod.pod}", *pod.budgets)
         if not bypass_pdbs:
             raise InputError(file, f"Pod {pod.pod}", "budgets", _bypass_message(pod))
-        if not pod.budgets or not recorded.issuperset(pod.budgets):
+        if not (pod.budgets and recorded.issuperset(pod.budgets)) and has_uids(plan):
             outdated = "lacks the state of its PDBs; solve the round again"
             raise InputError(file, f"Pod {pod.pod}", "budgetPreconditions", outdated)
+
+
+def has_uids(plan: Plan) -> bool:
+    """Whether every object that a plan changes has a UID, as its requests and its script require."""
+    objects = plan.objects
+    return objects is not None and all(uid != "" for *_, uid in _named_objects(plan, _applied(plan, objects)))
 
 
 def _bypass_message(pod: TouchedPod) -> str:

@@ -110,11 +110,6 @@ def test_manifest_round_trip_gives_same_plan(tmp_path, comparison):
     assert ks.greedy(file).placed == comparison.greedy.placed
 
 
-def test_plan_without_uids_cannot_be_applied(comparison):
-    with pytest.raises(ks.KubestowError, match=r"metadata\.uid: is missing"):
-        comparison.optimal.to_manifest()
-
-
 def test_plan_with_uids_gives_api_requests():
     pod = ks.pod("p").changed(lambda manifest: manifest["metadata"].update(uid="u-1"))
     requests = yaml.safe_load(ks.greedy(ks.cluster(ks.node("a"), pod)).to_manifest())
