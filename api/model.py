@@ -102,7 +102,7 @@ class Model(Shown):
     tiers : tuple of ModelTier
         The objective, most important tier first.
     rows : dict
-        The names of the rows of each constraint family, in the model's order.
+        The names of the rows of each constraint family.
     """
 
     cp_model: CpModel

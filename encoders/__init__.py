@@ -86,7 +86,7 @@ def encode(
     def add(name: str, rule: Family | Preference) -> None:
         first, n_variables = len(ctx.model.proto.constraints), len(ctx.model.proto.variables)
         rule.encode(ctx)
-        ctx.n_variables_by_rule[name] = len(ctx.model.proto.variables) - n_variables
+        ctx.n_variables_by_rule[name] += len(ctx.model.proto.variables) - n_variables
         ctx.rows_by_rule.append((name, range(first, len(ctx.model.proto.constraints))))
 
     with bulk_allocation(), checking(report, with_outer=True):

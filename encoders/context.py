@@ -11,6 +11,7 @@ build. Handling eight existing variables counts as one unit of work, like creati
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import numpy as np
@@ -44,7 +45,7 @@ class Context:
         """The custom rules that rows cannot express exactly (`custom.is_row`), as `constraint NAME`."""
         self.rows_by_rule: list[tuple[str, range]] = []
         """The name of each encoded family or preference, with the indices of its constraints."""
-        self.n_variables_by_rule: dict[str, int] = {}
+        self.n_variables_by_rule: Counter[str] = Counter()
         """The number of variables that each of them has added."""
         names = problem.cluster.node_names
         pods = problem.cluster.pods

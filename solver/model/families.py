@@ -39,9 +39,9 @@ def name_rows(context: Context) -> list[FamilySize]:
     n_shared_rows = context.rows_by_rule[0][1].start if context.rows_by_rule else len(proto.constraints)
     n_variables = {DECISIONS: len(variable_names) - sum(context.n_variables_by_rule.values())}
     n_variables |= context.n_variables_by_rule
-    families = []
+    names_by_family: dict[str, list[str]] = {}
     for family, indices in ((DECISIONS, range(n_shared_rows)), *context.rows_by_rule):
-        names = []
+        names = names_by_family.setdefault(family, [])  # several encoders may serve one plugin
         for index in indices:
             row = proto.constraints[index]
             name = row.name
@@ -55,9 +55,8 @@ def name_rows(context: Context) -> list[FamilySize]:
             n_uses[name] += 1
             row.name = name if n_uses[name] == 1 else f"{name}#{n_uses[name]}"
             names.append(row.name)
-        if names or n_variables[family]:
-            families.append(FamilySize(family, n_variables[family], tuple(names)))
-    return families
+    sizes = (FamilySize(family, n_variables[family], tuple(rows)) for family, rows in names_by_family.items())
+    return [size for size in sizes if size.variables or size.rows]
 
 
 def _variables_of(context: Context, index: int) -> list[int]:

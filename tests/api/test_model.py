@@ -48,7 +48,7 @@ def test_decoded_optimum_equals_solve_and_passes_check(name):
     model = ks.encode(name)
     names = [row.name for row in model.cp_model.proto.constraints]
     assert len(set(names)) == len(names)
-    assert names == [row for rows in model.rows.values() for row in rows]
+    assert sorted(names) == sorted(row for rows in model.rows.values() for row in rows)
     solution, best = model.decode(solved(model)), ks.solve(name, work_limit=5)
     assert solution.plan.stats.verified
     assert not best.plan.stats.admissible or solution.plan.vector() == best.plan.vector()
