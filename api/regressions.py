@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING, Any
 from ..comparison.compare import regressions
 from ..instances.stored_results import read_result, upgrade
 from ..models.errors import KubestowError
-from ..models.plan import Comparison, Plan
+from ..models.plan import Comparison
 from ..reports.files.document import validated
 
 if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
+    from ..outcomes.outcome import SolvedRound
     from ..runtime.progress import ProgressListener
     from ..solver.options import SolveOptions
     from ..studies.external import ExternalScheduler
@@ -43,7 +44,7 @@ def _runnable(scheduler: Any, timeout: float) -> ExternalScheduler:
 
 def decisions_of(
     scheduler: Any, timeout: float, snapshot: Snapshot, options: SolveOptions, watch: ProgressListener
-) -> tuple[Plan, list[str]]:
+) -> tuple[SolvedRound, list[str]]:
     """Return the plan of a user's scheduler, and notes. If it is repeated, that is the median run."""
     from ..studies.own_runs import median_run, range_notes, scored_run
     from ..studies.services import reusing_services
@@ -54,11 +55,11 @@ def decisions_of(
         for k in range(n_runs):
             watch(f"your scheduler, run {k + 1} of {n_runs}")
             runs.append(scored_run(scheduler, snapshot, options))
-    plan = median_run(runs).solved.plan
+    solved = median_run(runs).solved
     notes = range_notes(scheduler.name, runs)
     if n_runs > 1 and not notes:
         notes = [f"scheduler {scheduler.name}: all {n_runs} runs have the same value in every tier"]
-    return plan, [*notes, *plan.notes]
+    return solved, [*notes, *solved.plan.notes]
 
 
 def read_comparison(file: str) -> Comparison:

@@ -158,10 +158,10 @@ def greedy(
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
-def explained_solution(cluster: Cluster, solved: SolvedRound) -> Solution:
+def explained_solution(cluster: Cluster, solved: SolvedRound, topology: bool | str = False) -> Solution:
     """Wrap another scheduler's replayed plan, with its causes and notes."""
     plan = solved.plan.model_copy(update=_explanation(cluster, solved))
-    return _solution(cluster, replace(solved, plan=plan), topology=False)
+    return _solution(cluster, replace(solved, plan=plan), topology)
 
 
 def _explanation(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> dict[str, Any]:
@@ -278,8 +278,8 @@ def compare(
     notes = list(cluster.notes)
     if scheduler is not None:
         watch = observer(progress).watch
-        plan, scheduler_notes = decisions_of(scheduler, scheduler_timeout, cluster.snapshot, options, watch)
-        placements, notes = Solution(plan), notes + scheduler_notes
+        given, scheduler_notes = decisions_of(scheduler, scheduler_timeout, cluster.snapshot, options, watch)
+        placements, notes = Solution(given.plan), notes + scheduler_notes
     if moves not in (None, MoveOptions()) and not reschedule:
         notes.append("moves is ignored, because it applies only with reschedule")
     if without_evictions and reschedule:

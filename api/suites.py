@@ -140,6 +140,8 @@ def run_suite(
         raise KubestowError("--max-ratio requires --against-scheduler or --against-install")
     if against_install is not None and against_scheduler is not None:
         raise KubestowError("--against-scheduler and --against-install time different programs; choose one")
+    if cli_options["only"] and cli_options.get("fail_if_worse_overall"):
+        raise KubestowError("--fail-if-worse-overall judges the whole suite; remove --only")
     suite = load_suite(argument, suite_fields(cli_options))
     with UserCode(suite.file).extended(suite.extensions), reusing_services():
         return _run_loaded(argument, suite, cli_options, scheduler, progress)
@@ -245,9 +247,10 @@ def _solve_and_judge(
     `known` has the best-known values by instance. `complete_suite` is false if `--only` selected instances.
     If it is true, an instance in `known` that has no round must have been removed from the suite.
     """
-    if suite.fail_if_worse_than_greedy and not schedulers:
+    if (suite.fail_if_worse_than_greedy or suite.fail_if_worse_overall) and not schedulers:
         problem = "has no scheduler to compare with greedy; pass --scheduler"
-        raise InputError(suite.file, "", "failIfWorseThanGreedy", problem)
+        field = "failIfWorseThanGreedy" if suite.fail_if_worse_than_greedy else "failIfWorseOverall"
+        raise InputError(suite.file, "", field, problem)
     done = 0
     total = sum(round_.snapshot is not None for round_ in rounds)
 
@@ -275,6 +278,7 @@ def _solve_and_judge(
         never_ran=solved.never_ran,
         against_greedy=tuple(against_greedy(solved, each.name) for each in schedulers),
         fail_if_worse_than_greedy=suite.fail_if_worse_than_greedy,
+        fail_if_worse_overall=suite.fail_if_worse_overall and complete_suite and not solved.interrupted,
     )
     conditions = (item for row in solved.results.values() for item in dict.fromkeys(row.conditions))
     notes = (f"{key}: {note}" for key, row in sorted(solved.results.items()) for note in row.notes)

@@ -17,7 +17,8 @@ scheduler_options = options(
     click.option(
         "--scheduler",
         metavar="COMMAND",
-        help="Also score this command, python:MODULE:FUNCTION, binary:COMMAND or program:COMMAND.",
+        help="Also score this command, python:MODULE:FUNCTION, binary:COMMAND, program:COMMAND, or the file "
+        "of a KubeSchedulerConfiguration.",
     ),
     click.option(
         "--scheduler-timeout",

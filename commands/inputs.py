@@ -152,6 +152,12 @@ def parse_profiles(ctx: click.Context, param: click.Parameter, value: tuple[str,
     pairs = [text.partition("=") for text in value]
     if not all(name for name, _, _ in pairs):
         raise click.BadParameter("the scheduler name is missing; write NAME or NAME=PROFILE")
+    for text in (text for pair in pairs for text in pair[::2] if text):
+        from ..instances.profiles import names_configuration
+
+        if names_configuration(text) or "/" in text:
+            remedy = f"to run a KubeSchedulerConfiguration, pass --scheduler {text}, or add it to the input"
+            raise click.BadParameter(f"{text} is a file, not a name; {remedy}")
     return {name: profile or "default-scheduler" for name, _, profile in pairs}
 
 

@@ -47,6 +47,9 @@ _suite_options = options(
     click.option(
         "--fail-if-worse-than-greedy", is_flag=True, help="Fail if your scheduler loses a round to greedy."
     ),
+    click.option(
+        "--fail-if-worse-overall", is_flag=True, help="Fail if it loses more rounds to greedy than it wins."
+    ),
 )
 """The settings that `init` stores, and that `run` and `check` override."""
 _judging_options = options(
@@ -199,7 +202,8 @@ def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **cli_
         exit_with(INCOMPLETE, f"{judged.unsolved_names} could not be solved")
     if judged.regression.never_ran:
         exit_with(INCOMPLETE, never_ran(judged.regression))
-    if cli_options["fail_if_worse_than_greedy"] and judged.regression.failing_losses:
+    is_gated = cli_options["fail_if_worse_than_greedy"] or cli_options["fail_if_worse_overall"]
+    if is_gated and judged.regression.failing_losses:
         exit_with(INCOMPLETE, losses_to_greedy(judged.regression))
 
 

@@ -25,6 +25,18 @@ from .printing import Printing, pod_names, printing
 from .stderr import log_solved, observed
 
 
+class _SchedulerChoice(click.Choice):  # type: ignore[type-arg]
+    """A built-in scheduler, or the file of a KubeSchedulerConfiguration."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        if value not in self.choices:
+            from ..instances.profiles import names_configuration
+
+            if names_configuration(value):
+                return value
+        return super().convert(value, param, ctx)
+
+
 @click.command(
     cls=Command,
     epilog="""\b
@@ -50,10 +62,10 @@ To dump a cluster with kubectl alone, see docs/input.md.
 @several_instances
 @click.option(
     "--scheduler",
-    type=click.Choice(["optimal", "greedy"]),
+    type=_SchedulerChoice(["optimal", "greedy"]),
     default="optimal",
     show_default=True,
-    help="Find the optimal plan, or reproduce kube-scheduler's.",
+    help="Find the optimal plan, or reproduce kube-scheduler's; or pass a KubeSchedulerConfiguration file.",
 )
 @click.option(
     "--show",
@@ -97,7 +109,7 @@ def solve(
     export = {name: cli_options[name] for name in ("export_model", "export_tier")}
     if export["export_tier"] and not export["export_model"]:
         raise click.UsageError("--export-tier requires --export-model")
-    if export["export_model"] and (scheduler == "greedy" or len(source_groups(instances, cli_options)) > 1):
+    if export["export_model"] and (scheduler != "optimal" or len(source_groups(instances, cli_options)) > 1):
         raise click.UsageError("--export-model requires one INSTANCE and the optimal scheduler")
     search = search_keywords(cli_options)
     topology = topology_key or show == "topology"
@@ -106,9 +118,21 @@ def solve(
     several = len(loaded) > 1
     for cluster, load_seconds in loaded:
         with reporting_early_interrupt(), observed(load_seconds) as progress:
+            rules = {name: search[name] for name in ("prefer", "limits")}
             if scheduler == "greedy":
-                rules = {name: search[name] for name in ("prefer", "limits")}
                 result = rounds.greedy(cluster, topology=topology, progress=progress, **rules)
+            elif scheduler != "optimal":
+                from ..api.scoring import score
+
+                timeout = search["time_limit"]
+                result = score(
+                    cluster,
+                    scheduler,
+                    scheduler_timeout=timeout,
+                    topology=topology,
+                    progress=progress,
+                    **rules,
+                )
             else:
                 result = rounds.solve(cluster, topology=topology, progress=progress, **export, **search)
         plan, view = result.plan, printing.view_of(cluster.snapshot, () if several else instances)

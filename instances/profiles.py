@@ -1,5 +1,6 @@
 """Use kube-scheduler profiles as substitutes for other schedulers."""
 
+import os
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -10,6 +11,12 @@ from ..models.snapshot import Snapshot
 from .notes.unmodelled import with_pod_count
 
 _DEFAULT = "default-scheduler"
+
+
+def names_configuration(argument: str, folder: str = ".") -> bool:
+    """Whether a scheduler or profile is given as the file of a KubeSchedulerConfiguration."""
+    is_one_path = len(argument.split()) == 1 or os.path.isfile(os.path.join(folder, argument))
+    return argument.lower().endswith((".yaml", ".yml", ".json")) and is_one_path
 
 
 def with_profiles(snapshot: Snapshot, mapping: Mapping[str, str]) -> Snapshot:

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from ..instances.inputs.placements import parse_placements, returned_placements
+from ..instances.profiles import names_configuration
 from ..instances.writing import snapshot_json
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE
@@ -25,7 +26,7 @@ from ..solver.engines.shipping import pack, unpack
 from ..solver.engines.source_files import SOURCES, Sources, on_this_machine
 from .code_files import command_files, module_files, object_files
 from .command_code import command_on_this_machine, program_digest, require_program
-from .control_plane.binary import Binary
+from .control_plane.binary import Binary, profile_names_in
 from .control_plane.round import place
 from .function_host import FunctionHost, HostedCode
 from .origins import combined, resolve_path
@@ -77,12 +78,12 @@ class ExternalScheduler:
     @classmethod
     def of(
         cls,
-        scheduler: str | Sequence[str] | SchedulerFunction,
+        scheduler: str | Path | Sequence[str] | SchedulerFunction,
         timeout: float,
         name: str = "given",
         folder: str = ".",
     ) -> ExternalScheduler:
-        """Read a command line or its arguments, with or without a prefix, or a callable."""
+        """Read a command line or its arguments, with or without a prefix, a callable or a configuration."""
         if not isinstance(timeout, int | float) or not timeout > 0:
             raise KubestowError(f"scheduler timeout: must be a positive number of seconds, not {timeout!r}")
         folder = os.path.abspath(folder)
@@ -90,6 +91,9 @@ class ExternalScheduler:
             return cls(name, timeout, folder, function=pack(scheduler))
         if isinstance(scheduler, str) and scheduler.startswith(PYTHON_PREFIX):
             return cls(name, timeout, folder, function=scheduler.removeprefix(PYTHON_PREFIX))
+        scheduler = str(scheduler) if isinstance(scheduler, Path) else scheduler
+        if isinstance(scheduler, str) and names_configuration(scheduler, folder):
+            return _configured(scheduler, timeout, name, folder)
         try:
             command = tuple(shlex.split(scheduler) if isinstance(scheduler, str) else map(str, scheduler))
         except (TypeError, ValueError) as error:
@@ -133,6 +137,8 @@ class ExternalScheduler:
                 pack(code.supplied[each]) if each in code.supplied else each for each in entry.extensions
             )
             scheduler = cls(entry.name, timeout, folder, extensions=extensions)
+        elif entry.configuration:
+            scheduler = _configured(entry.configuration, timeout, entry.name, folder)
         else:
             function = code.supplied.get(entry.python) or PYTHON_PREFIX + entry.python
             command = entry.command or entry.binary or entry.program
@@ -147,6 +153,14 @@ class ExternalScheduler:
         """Raise KubestowError if a binary, its configuration or a server is missing on this machine."""
         if self.is_binary:
             Binary.of(self.command, self.folder, self.quiet_period)
+
+    def profile_names(self) -> list[str]:
+        """Return the scheduler names of its own profiles, if it has a configuration."""
+        return profile_names_in(self.command, self.folder) if self.is_binary else []
+
+    def applied_to(self, snapshot: Snapshot) -> Snapshot:
+        """Return a round with the configuration that greedy follows as this scheduler."""
+        return snapshot
 
     def runs_per_round(self, of_binary: int = BINARY_REPEATS) -> int:
         """Return how often it runs on a round. A binary breaks ties at random, so it is repeated."""
@@ -218,7 +232,7 @@ class ExternalScheduler:
 
         The process has the active extensions, but those that only steer greedy are left to a function.
         """
-        inherited = tuple(each for each in ACTIVE if self.extensions or each.kind not in _GREEDY_ONLY)
+        inherited = tuple(each for each in ACTIVE if not self.function or each.kind not in _GREEDY_ONLY)
         code = HostedCode(
             self.function, self.extensions, inherited, self._working_folder, (*SOURCES,), self.sources
         )
@@ -257,6 +271,12 @@ class ExternalScheduler:
                 process = group.start(command, stdin=stdin, output="output", cwd=self._working_folder)
             group.wait_for(lambda: process.poll() == 0, process, self.timeout)
             return (group.folder / "output").read_bytes(), time.monotonic() - start
+
+
+def _configured(file: str, timeout: float, name: str, folder: str) -> ExternalScheduler:
+    from .configured import ConfiguredScheduler
+
+    return ConfiguredScheduler.of_file(file, timeout, name, folder)
 
 
 def _decide(

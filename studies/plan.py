@@ -228,7 +228,7 @@ def _external(settings: OwnScheduler, code: UserCode, supplied: Supplied, output
 
 def _identifying(settings: OwnScheduler, *excluded: str) -> dict[str, Any]:
     """Return a scheduler's settings. Later fields count only if they are set, so that ids stay valid."""
-    later = {"binary", "folder", "repeats", "program", "quiet_period", "scheduler_name"}
+    later = {"binary", "folder", "repeats", "program", "quiet_period", "scheduler_name", "configuration"}
     unset = later - settings.model_fields_set
     return settings.model_dump(exclude={*unset, *excluded, "outputs"})
 

@@ -118,6 +118,7 @@ def simulate_with(
         return simulated_summary(scenario, scheduler, options)
     if scheduler.command:
         return simulated_summary(scenario, scheduler.place, options)
+    scenario = replace(scenario, snapshot=scheduler.applied_to(scenario.snapshot))
     job = partial(_simulate_function, scenario, options, f"scheduler {scheduler.name}", scheduler.timeout)
     return scheduler.call(job, is_timed=False)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ..models.kubernetes.config import KubeSchedulerConfiguration
-from .control_plane.binary import DEFAULT_PROFILE, profile_names_in
+from .control_plane.binary import DEFAULT_PROFILE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -22,12 +22,11 @@ ANY_NAME: Final = "*"
 
 
 def served_names(schedulers: Iterable[ExternalScheduler]) -> tuple[str, ...]:
-    """Return the names of the binaries' own profiles."""
+    """Return the names of the own profiles of binaries and configurations."""
     names: set[str] = set()
     for each in schedulers:
-        if each.is_binary:
-            takes_all = each.quiet_period or each.scheduler_name
-            names.update([ANY_NAME] if takes_all else profile_names_in(each.command, each.folder))
+        takes_all = each.quiet_period or each.scheduler_name
+        names.update([ANY_NAME] if takes_all else each.profile_names())
     return tuple(sorted(names - {DEFAULT_PROFILE}))
 
 

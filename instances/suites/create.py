@@ -29,6 +29,7 @@ def suite_fields(options: Mapping[str, Any]) -> dict[str, Any]:
         "seed": options.get("seed"),
         "schedulerProfiles": options.get("scheduler_profiles") or None,
         "failIfWorseThanGreedy": options.get("fail_if_worse_than_greedy") or None,
+        "failIfWorseOverall": options.get("fail_if_worse_overall") or None,
     }
     given = {name: value for name, value in fields.items() if value is not None}
     return {**given, "workLimit": None} if "timeLimit" in given else given

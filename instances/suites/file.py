@@ -25,6 +25,7 @@ from .. import catalogue
 from ..parsing.documents import load_document
 from ..parsing.field_reader import Section
 from ..parsing.raw_objects import to_json_value
+from ..profiles import names_configuration
 from .best_known import load_known
 
 if TYPE_CHECKING:
@@ -120,6 +121,7 @@ def read_suite(file: str, known_file: str, document: Any) -> Suite:
         extensions=top.parsed("extensions", _functions, _functions([])),
         scheduler_profiles=_scheduler_profiles(top),
         fail_if_worse_than_greedy=top.flag("failIfWorseThanGreedy"),
+        fail_if_worse_overall=top.flag("failIfWorseOverall"),
     )
     top.close()
     _require_names(top, suite.instances)
@@ -138,6 +140,8 @@ def _validated(model: type[Entry], raw: Any, file: str, location: str) -> Entry:
 def _given_scheduler(top: Section, file: str) -> OwnScheduler | None:
     if not top.has("scheduler"):
         return None
+    if isinstance(text := top.parsed("scheduler", lambda raw: raw, None), str) and names_configuration(text):
+        return OwnScheduler(name=GIVEN, configuration=text)
     fields = top.mapping("scheduler")
     if "name" in fields:
         raise top.error("scheduler.name", "unknown field; list a scheduler with a name under schedulers")

@@ -289,6 +289,8 @@ class OwnScheduler(StudyPart):
     command, python, binary, program, extensions
         One of: a command, a function (`MODULE:FUNCTION`), a command that is built on kube-scheduler, one that
         reads KUBECONFIG, or greedy with more extensions.
+    configuration : str
+        Instead of those, the file of a KubeSchedulerConfiguration that greedy follows, relative to `folder`.
     folder : str
         Its working directory, relative to the file.
     timeout : float or None
@@ -311,6 +313,7 @@ class OwnScheduler(StudyPart):
     quiet_period: float | None = Field(default=None, gt=0, lt=1e12)
     scheduler_name: str = ""
     extensions: Functions = ()
+    configuration: str = ""
     folder: Path = "."
     outputs: Annotated[tuple[Path, ...], BeforeValidator(_one_or_many)] = ()
     timeout: float | None = Field(default=None, gt=0, lt=1e12)
@@ -318,8 +321,11 @@ class OwnScheduler(StudyPart):
 
     @model_validator(mode="after")
     def _check_program_and_name(self) -> Self:
-        if sum(map(bool, (self.command, self.python, self.binary, self.program, self.extensions))) != 1:
-            raise ValueError("must have either command or python, or else binary, program or extensions")
+        kinds = self.command, self.python, self.binary, self.program, self.extensions, self.configuration
+        if sum(map(bool, kinds)) != 1:
+            raise ValueError(
+                "must have either command or python, or else binary, program, extensions or configuration"
+            )
         if self.name in get_args(Scheduler):
             raise ValueError(f"{self.name} is a built-in scheduler; choose another name")
         return self

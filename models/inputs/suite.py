@@ -138,6 +138,8 @@ class Suite:
         Scheduler names, each with the kube-scheduler profile that models it.
     fail_if_worse_than_greedy : bool
         Whether a check fails if a user's scheduler loses a round to greedy.
+    fail_if_worse_overall : bool
+        Whether it fails if one loses more rounds to greedy than it wins.
     """
 
     file: str
@@ -155,6 +157,7 @@ class Suite:
     extensions: tuple[str, ...] = ()
     scheduler_profiles: Mapping[str, str] = field(default_factory=dict)
     fail_if_worse_than_greedy: bool = False
+    fail_if_worse_overall: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -214,7 +214,14 @@ class Regression(DocumentModel):
     The schedulers in `never_ran` were skipped on every instance.
     """
 
-    omitted_if_empty = ("shrunk", "never_ran", "logs", "against_greedy", "fail_if_worse_than_greedy")
+    omitted_if_empty = (
+        "shrunk",
+        "never_ran",
+        "logs",
+        "against_greedy",
+        "fail_if_worse_than_greedy",
+        "fail_if_worse_overall",
+    )
 
     suite: str
     version: str
@@ -226,12 +233,24 @@ class Regression(DocumentModel):
     logs: tuple[SchedulerLog, ...] = ()
     against_greedy: tuple[AgainstGreedy, ...] = ()
     fail_if_worse_than_greedy: bool = False
+    fail_if_worse_overall: bool = False
+
+    @property
+    def behind_greedy(self) -> tuple[AgainstGreedy, ...]:
+        """The schedulers whose losses to greedy fail the check."""
+        return tuple(
+            each
+            for each in self.against_greedy
+            if (self.fail_if_worse_than_greedy and each.worse)
+            or (self.fail_if_worse_overall and each.worse > each.better)
+        )
 
     @property
     def failing_losses(self) -> dict[tuple[str, str], str]:
         """The tier of each loss to greedy that fails the check, by instance and scheduler."""
-        gated = self.against_greedy if self.fail_if_worse_than_greedy else ()
-        return {(loss.instance, each.scheduler): loss.tier for each in gated for loss in each.losses}
+        return {
+            (loss.instance, each.scheduler): loss.tier for each in self.behind_greedy for loss in each.losses
+        }
 
     @property
     def failing_instances(self) -> list[str]:

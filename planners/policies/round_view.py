@@ -9,7 +9,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...framework.cycle.pdb_tracker import PdbTracker
+from ...framework.cycle.preemption import preempt
 from ...framework.cycle.runtime import framework_for
+from ...framework.definitions.default_plugins import POST_FILTER
+from ...framework.definitions.names import DEFAULT_PREEMPTION
 from ...models.errors import KubestowError
 from ...models.extensions import ACTIVE
 from ...models.inputs.placements import Decisions
@@ -219,6 +223,35 @@ class RoundView:
         self._state.remove(i)
         self._placements[pod.key] = None
         self._refresh(n)
+
+    def preempt(self, pod: PodView) -> NodeView | None:
+        """Evict the victims that kube-scheduler would choose for a pod without a feasible node, and bind it.
+
+        Return its node, or None if preemption does not help. Your earlier victims count against the PDBs. A
+        node is passed over if a pod that you have bound would be a victim there.
+        """
+        i, index = self._unbound(pod), self._index()
+        if index.feasible(i):
+            raise KubestowError(f"{pod.key} has a feasible node, so it cannot preempt; bind it")
+        framework = framework_for(index.cluster, i)
+        if DEFAULT_PREEMPTION not in framework.profile.points[POST_FILTER]:
+            return None
+        earlier = [index.index_of(key) for key, node in self._placements.items() if node is None]
+        pdb_tracker = PdbTracker(index.cluster)
+        pdb_tracker.charge(earlier)
+        pdb_tracker.count_evictions(earlier)
+        rejections, skipped = framework.filter_all(index.state, i), list[int]()
+        while best := preempt(framework, index.state, i, rejections, pdb_tracker, skipped).best:
+            victims = [index.pod(victim) for victim in best.victims]
+            if any(victim.key in self._placements for victim in victims):
+                skipped.append(best.node)
+                continue
+            for victim in victims:
+                self.evict(victim)
+            [node] = self._node_views([best.node])
+            self.bind(pod, node)
+            return node
+        return None
 
     def _unbound(self, pod: PodView) -> int:
         self._require_unbound(pod)

@@ -153,10 +153,11 @@ def _against_greedy(result: Regression, *, wide: bool = False) -> list[Renderabl
 
 
 def losses_to_greedy(result: Regression) -> str:
-    """Name the schedulers that lose to greedy."""
-    losers = (each for each in result.against_greedy if each.worse)
+    """Name the schedulers whose losses to greedy fail the check."""
     return "; ".join(
-        f"{each.scheduler} is worse than greedy in {count(each.worse, 'round')}" for each in losers
+        f"{each.scheduler} is worse than greedy in {count(each.worse, 'round')}"
+        + ("" if result.fail_if_worse_than_greedy else f", and better in {each.better}")
+        for each in result.behind_greedy
     )
 
 
@@ -216,7 +217,7 @@ def conclusion(result: Regression) -> str:
     n_skipped = sum(any(each.verdict == "skipped" for each in item.rounds) for item in result.instances)
     n_uncounted = n_skipped - verdicts["skipped"]  # these instances have a worse verdict, or are new
     n_profiles = sum(item.state == "compared" and bool(item.reason) for item in result.instances)
-    losses = losses_to_greedy(result) if result.fail_if_worse_than_greedy else ""
+    losses = losses_to_greedy(result)
     return (
         f"{count(len(result.instances), 'instance')} of {result.suite}: {', '.join(counts) or 'none'}"
         f"{f'; {n_profiles} with a changed profile' if n_profiles else ''}"

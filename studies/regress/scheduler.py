@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError, KubestowError
+from ..configured import ConfiguredScheduler
 from ..control_plane.binary import DEFAULT_PROFILE, profile_names_in
 from ..control_plane.round_objects import queued_pods
 from ..external import ExternalScheduler
@@ -58,6 +59,8 @@ def entry_of(scheduler: ExternalScheduler, suite_file: str) -> dict[str, Any] | 
     kind = "program" if scheduler.quiet_period else "binary" if scheduler.is_binary else "command"
     settings = {"quietPeriod": scheduler.quiet_period, "schedulerName": scheduler.scheduler_name}
     program = {kind: shlex.join(scheduler.command)} if scheduler.command else {"python": scheduler.function}
+    if isinstance(scheduler, ConfiguredScheduler):
+        program = {"configuration": scheduler.file}
     folder = os.path.relpath(Path(scheduler.folder).resolve(), Path(suite_file).parent.resolve())
     entry = {**program, "folder": Path(folder).as_posix(), "timeout": scheduler.timeout}
     return entry | {key: value for key, value in settings.items() if value}

@@ -17,11 +17,13 @@ SHOP = ks.cluster(
     ks.pod("batch").req(cpu="2").priority(0).on("b"),
     ks.pod("web").req(cpu="1").priority(100).times(4),
 )
-# Each pod needs the other to be there first, so the final placement is valid, but no order is.
+# Each pod needs the other first. A match on another node hides that from the model.
 CYCLE = ks.cluster(
-    ks.node("a", cpu="2"),
-    ks.pod("x").label(app="x").affinity("hostname", {"app": "y"}),
-    ks.pod("y").label(app="y").affinity("hostname", {"app": "x"}),
+    ks.node("a"),
+    ks.node("b", cpu="0"),
+    ks.pod("old").label(app="y").on("b"),
+    ks.pod("x").label(app="x").req(cpu="1").affinity("hostname", {"app": "y"}),
+    ks.pod("y").label(app="y").req(cpu="1").affinity("hostname", {"app": "x"}),
 )
 
 

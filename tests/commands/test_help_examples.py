@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from support.builders.core import cluster, group, manifest, pod
 from support.docs.manual import PAGES, commands
 from support.fakes.list_server import FakeCluster, kubeconfig, raw_objects, serving
-from support.paths import DATA
+from support.paths import DATA, ROOT
 from support.runners.apply import cluster_of
 
 from kubestow.cli import main
@@ -70,6 +70,8 @@ def folder(tmp_path_factory):
     # Add UIDs to the objects, as in a real cluster dump.
     documents, _ = cluster_of((folder / "cluster.yaml").read_text(), folder)
     (folder / "cluster.yaml").write_text("\n".join(map(json.dumps, documents)))
+    gating = (ROOT / "docs/regress.md").read_text(encoding="utf-8")
+    (folder / "most.yaml").write_text(gating.partition('title="most.yaml"\n')[2].partition("```")[0])
     (folder / "study.yaml").write_text("instances: [tuesday.yaml]")
     # A file takes precedence over the bundled study of its name, which would run for minutes.
     bundled = Path(locate("five-constraints")).read_text()
