@@ -115,6 +115,8 @@ def verdict(plan: Plan) -> str:
     seconds = f"{plan.stats.wall_seconds:.1f} s"
     if plan.scheduler == "greedy":
         return f"greedy ({greedy_label(plan.extensions)}), {seconds}"
+    if plan.scheduler == "given":
+        return "the given plan"
     if plan.status == "OPTIMAL" and not (plan.placed() or plan.unschedulable):
         return f"no pod to schedule, {seconds}"
     if plan.status == "OPTIMAL":
