@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
+from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -26,6 +27,7 @@ from ..solver.engines.shipping import pack, unpack
 from ..solver.engines.source_files import SOURCES, Sources, on_this_machine
 from .code_files import command_files, module_files, object_files
 from .command_code import command_on_this_machine, program_digest, require_program
+from .configurations import parse_configuration, read_configuration, with_configuration
 from .control_plane.binary import Binary, profile_names_in
 from .control_plane.round import place
 from .function_host import FunctionHost, HostedCode
@@ -93,7 +95,7 @@ class ExternalScheduler:
             return cls(name, timeout, folder, function=scheduler.removeprefix(PYTHON_PREFIX))
         scheduler = str(scheduler) if isinstance(scheduler, Path) else scheduler
         if isinstance(scheduler, str) and names_configuration(scheduler, folder):
-            return _configured(scheduler, timeout, name, folder)
+            return ConfiguredScheduler.of_file(scheduler, timeout, name, folder)
         try:
             command = tuple(shlex.split(scheduler) if isinstance(scheduler, str) else map(str, scheduler))
         except (TypeError, ValueError) as error:
@@ -138,7 +140,7 @@ class ExternalScheduler:
             )
             scheduler = cls(entry.name, timeout, folder, extensions=extensions)
         elif entry.configuration:
-            scheduler = _configured(entry.configuration, timeout, entry.name, folder)
+            scheduler = ConfiguredScheduler.of_file(entry.configuration, timeout, entry.name, folder)
         else:
             function = code.supplied.get(entry.python) or PYTHON_PREFIX + entry.python
             command = entry.command or entry.binary or entry.program
@@ -273,10 +275,35 @@ class ExternalScheduler:
             return (group.folder / "output").read_bytes(), time.monotonic() - start
 
 
-def _configured(file: str, timeout: float, name: str, folder: str) -> ExternalScheduler:
-    from .configured import ConfiguredScheduler
+@dataclass(frozen=True, kw_only=True)
+class ConfiguredScheduler(ExternalScheduler):
+    """Greedy with the KubeSchedulerConfiguration in a `file`, which is relative to `folder`."""
 
-    return ConfiguredScheduler.of_file(file, timeout, name, folder)
+    file: str
+    content: bytes
+
+    @classmethod
+    def of_file(cls, file: str, timeout: float, name: str, folder: str) -> ConfiguredScheduler:
+        """Read a configuration; raise KubestowError if greedy cannot follow it."""
+        path = file if folder == os.getcwd() else os.path.normpath(os.path.join(folder, file))
+        content = read_configuration(path)
+        return cls(name, timeout, folder, file=file, content=content, program=sha256(content).digest())
+
+    def profile_names(self) -> list[str]:
+        """Return the scheduler names of its profiles."""
+        return [profile.scheduler_name for profile in parse_configuration(self.content).profiles]
+
+    def applied_to(self, snapshot: Snapshot) -> Snapshot:
+        """Return a round with this configuration in place of its own."""
+        return with_configuration(snapshot, parse_configuration(self.content))
+
+    def timed_place(self, snapshot: Snapshot) -> tuple[Placements | Plan, float]:
+        """Return greedy's plan and its wall time in seconds."""
+        return super().timed_place(self.applied_to(snapshot))
+
+    def in_checkout(self, folder: str) -> ExternalScheduler:
+        """Return the file of the same name in another folder."""
+        return self.of_file(self.file, self.timeout, self.name, os.path.abspath(folder))
 
 
 def _decide(

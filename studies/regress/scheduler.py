@@ -9,10 +9,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError, KubestowError
-from ..configured import ConfiguredScheduler
 from ..control_plane.binary import DEFAULT_PROFILE, profile_names_in
 from ..control_plane.round_objects import queued_pods
-from ..external import ExternalScheduler
+from ..external import ConfiguredScheduler, ExternalScheduler
 from ..user_code import UserCode
 
 if TYPE_CHECKING:

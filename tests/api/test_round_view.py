@@ -64,4 +64,5 @@ def test_manuals_best_fit_gives_placements_that_replay(family):
     placements = namespace["schedule"](cluster)
     given = ks.compare(cluster, placements=placements, time_limit=0.5, workers=1).comparison.given
     assert placements
-    assert (given.placed(), given.stats.admissible) == (placements, True)
+    decisions = given.placed() | {eviction.pod: None for eviction in given.evictions}
+    assert (decisions, given.stats.admissible) == (placements, True)

@@ -11,7 +11,6 @@ import kubestow
 from kubestow.api.builders.nodes import NodeBuilder
 from kubestow.api.builders.pods import PodBuilder
 from kubestow.api.builders.policies import BudgetBuilder
-from kubestow.api.model import ModelTier, PodCount
 from kubestow.api.results import Result
 from kubestow.api.search import Search
 from kubestow.models.eviction_limits import EvictionLimits
@@ -19,6 +18,7 @@ from kubestow.models.moves import MoveOptions
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.policies.device_views import DeviceRequestView, DeviceView
 from kubestow.planners.policies.views import JobView, NodeView, PodView
+from kubestow.solver.model.user_model import ModelTier, PodCount
 from kubestow.solver.options import SolveOptions
 from support.paths import ROOT
 
