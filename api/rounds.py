@@ -66,6 +66,7 @@ _PENDING_SECONDS: Final = 10.0
 def solve(
     instance: Instance,
     *,
+    scheduler: str | Path = "optimal",
     export_model: str | Path | None = None,
     export_tier: str | None = None,
     weight_by: str | None = None,
@@ -79,6 +80,8 @@ def solve(
     Parameters
     ----------
     instance : Cluster, Snapshot, str or Path
+    scheduler : str or Path
+        `optimal`, `greedy`, or the file of a KubeSchedulerConfiguration, with which greedy then runs.
     weight_by : str, optional
         Maximise the weight of placed pods before their number: a resource, `annotation:KEY` or `gangs`.
     export_model : str or Path, optional
@@ -107,6 +110,14 @@ def solve(
 
     options = replace(search_options(search, one_round=True), certifier=certify)
     cluster = weighted(cluster_from(instance), weight_by)
+    if scheduler != "optimal" and export_model is not None:
+        raise KubestowError("export_model: requires the optimal scheduler")
+    if scheduler == "greedy":
+        return greedy(
+            cluster, prefer=options.prefer, limits=search.get("limits"), topology=topology, progress=progress
+        )
+    if scheduler != "optimal":
+        return solution_of_scheduler(cluster, scheduler, options.time_limit, options, topology, progress)
     if export_model is not None:
         from ..solver.model_export import exported, require_format
 
@@ -156,6 +167,23 @@ def greedy(
         plan, (*plan.notes, *contradiction_notes(contradictions(cluster.snapshot, plan)))
     )
     return _solution(cluster, replace(solved, plan=plan), topology)
+
+
+def solution_of_scheduler(
+    cluster: Cluster,
+    scheduler: str | Path | Sequence[str] | SchedulerFunction,
+    timeout: float,
+    options: SolveOptions,
+    topology: bool | str,
+    progress: ProgressCallback | None,
+) -> Solution:
+    """Run a user's scheduler, and replay its decisions."""
+    from .regressions import decisions_of, served_by
+
+    cluster = served_by(cluster, scheduler, timeout)
+    solved, notes = decisions_of(scheduler, timeout, cluster.snapshot, options, observer(progress).watch)
+    plan = solved.plan.model_copy(update={"notes": tuple(notes)})
+    return explained_solution(cluster, replace(solved, plan=plan), topology)
 
 
 def explained_solution(cluster: Cluster, solved: SolvedRound, topology: bool | str = False) -> Solution:

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from .clusters import cluster_from, weighted
-from .observer import observer
 from .operations import operation
-from .regressions import decisions_of, served_by
-from .rounds import explained_solution
+from .rounds import solution_of_scheduler
 from .search import search_options
 
 if TYPE_CHECKING:
@@ -50,8 +47,5 @@ def score(
         If the scheduler fails, or a placement breaks a rule.
     """
     options = search_options({"prefer": prefer} | ({"limits": limits} if limits else {}))
-    cluster = served_by(weighted(cluster_from(instance), weight_by), scheduler, scheduler_timeout)
-    watch = observer(progress).watch
-    solved, notes = decisions_of(scheduler, scheduler_timeout, cluster.snapshot, options, watch)
-    plan = solved.plan.model_copy(update={"notes": tuple(notes)})
-    return explained_solution(cluster, replace(solved, plan=plan), topology)
+    cluster = weighted(cluster_from(instance), weight_by)
+    return solution_of_scheduler(cluster, scheduler, scheduler_timeout, options, topology, progress)

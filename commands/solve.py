@@ -118,23 +118,9 @@ def solve(
     several = len(loaded) > 1
     for cluster, load_seconds in loaded:
         with reporting_early_interrupt(), observed(load_seconds) as progress:
-            rules = {name: search[name] for name in ("prefer", "limits")}
-            if scheduler == "greedy":
-                result = rounds.greedy(cluster, topology=topology, progress=progress, **rules)
-            elif scheduler != "optimal":
-                from ..api.scoring import score
-
-                timeout = search["time_limit"]
-                result = score(
-                    cluster,
-                    scheduler,
-                    scheduler_timeout=timeout,
-                    topology=topology,
-                    progress=progress,
-                    **rules,
-                )
-            else:
-                result = rounds.solve(cluster, topology=topology, progress=progress, **export, **search)
+            result = rounds.solve(
+                cluster, scheduler=scheduler, topology=topology, progress=progress, **export, **search
+            )
         plan, view = result.plan, printing.view_of(cluster.snapshot, () if several else instances)
         log_solved(plan)
         names = pod_names(view.shown(pod.pod for pod in plan.unschedulable))

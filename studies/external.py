@@ -93,6 +93,8 @@ class ExternalScheduler:
             return cls(name, timeout, folder, function=pack(scheduler))
         if isinstance(scheduler, str) and scheduler.startswith(PYTHON_PREFIX):
             return cls(name, timeout, folder, function=scheduler.removeprefix(PYTHON_PREFIX))
+        if hasattr(scheduler, "keys"):
+            raise KubestowError("scheduler: is a mapping; write a configuration to a file, and pass its name")
         scheduler = str(scheduler) if isinstance(scheduler, Path) else scheduler
         if isinstance(scheduler, str) and names_configuration(scheduler, folder):
             return ConfiguredScheduler.of_file(scheduler, timeout, name, folder)

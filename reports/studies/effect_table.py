@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from .table import Table, interval_heading
+from .table import MIN_INSTANCES, UNRELIABLE, Table, interval_heading
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -45,6 +45,8 @@ def effect_table(report: StudyReport) -> Table:
     )
     if len(sizes := {effect.n for effect in report.effects}) == 1:
         note += f", of {min(sizes)}"
+    if min(sizes) < MIN_INSTANCES:
+        note += f"; {UNRELIABLE}"
     if any(effect.failed for effect in report.effects):
         note += "; pairs with a failed run are not in n"
     return Table(

@@ -6,14 +6,13 @@ from typing import TYPE_CHECKING, Final
 
 from ...studies.measures import RESOLUTION_SECONDS, is_share
 from ..terminal.text import count
-from .table import Table, format_p_value
+from .table import MIN_INSTANCES, UNRELIABLE, Table, format_p_value
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ...models.results.study_report import Caveat, CaveatKind, StudyReport
 
-_MIN_INSTANCES: Final = 10
 _CAVEATS: Final[Mapping[CaveatKind, str]] = {
     "extraRights": "preempts where kube-scheduler would not; compare with `rights: kube-scheduler`",
     "unknownRights": "may preempt where kube-scheduler would not; compare with `rights: kube-scheduler`",
@@ -78,8 +77,8 @@ def finding_table(report: StudyReport) -> Table:
     columns = ["variant", "scheduler", "mostly decided by", "mean", baseline, "W-T-L", "p"]
     columns += ["families lost"] if has_families else []
     note = "W-T-L: wins, ties and losses; p: sign test, not corrected"
-    if any(each.wins + each.ties + each.losses < _MIN_INSTANCES * each.families for each in findings):
-        note += f"; intervals from fewer than {_MIN_INSTANCES} instances are unreliable"
+    if any(each.wins + each.ties + each.losses < MIN_INSTANCES * each.families for each in findings):
+        note += f"; {UNRELIABLE}"
     note += f"; times within {RESOLUTION_SECONDS:g} s tie" if report.simulated else ""
     note += f"; {count(len(report.notes), 'note')} at the end" if report.notes else ""
     return Table(f"Against {baseline}", columns, rows, text_columns=3, note=note, name="findings")

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...models.results.study_report import StudyReport
+
+MIN_INSTANCES: Final = 10
+UNRELIABLE: Final = f"intervals from fewer than {MIN_INSTANCES} instances are unreliable"
 
 
 class Table(NamedTuple):

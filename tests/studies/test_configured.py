@@ -47,6 +47,16 @@ def test_score_runs_configuration_without_search(monkeypatch):
     assert ks.score(LOST, Path("most.yaml")) < ks.greedy(LOST)
 
 
+def test_python_solve_takes_the_schedulers_of_the_command():
+    assert ks.solve(WON, scheduler="most.yaml").plan.placed() == ks.score(WON, "most.yaml").plan.placed()
+    assert ks.solve(WON, scheduler="greedy").plan.placed() == ks.greedy(WON).plan.placed()
+
+
+def test_configuration_as_a_mapping_is_not_run_as_a_command():
+    with pytest.raises(ks.KubestowError, match="write a configuration to a file"):
+        ks.score(WON, {"apiVersion": "kubescheduler.config.k8s.io/v1"})
+
+
 def test_solve_and_compare_take_configuration():
     plan = run("solve", "won.yaml", "--scheduler", "most.yaml", "-o", "json")
     Path("plan.json").write_text(json.dumps(plan))
