@@ -20,13 +20,16 @@ would refuse the changes, or if time ran out.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ...diagnosis.why.placeable import Verdict, options_for_step, placeable
+from ...framework.build import build_cluster
 from ...instances.what_if.apply import apply_changes
 from ...models.errors import KubestowError
-from ...models.inputs.step_costs import NODE_TAINTS_POLICY, REPAIR, TOLERATION, UNCORDON
+from ...models.inputs.step_costs import NODE_TAINTS_POLICY, PRIORITY, REPAIR, TOLERATION, UNCORDON
 from ...models.tiers import ASKED, KEPT
+from ...outcomes.default_limits import greedy_harm, may_do_harm
 from ...runtime.deadline import Deadline, OutOfTime
 from ...solver.api import solve_greedy_round, solve_round
 from ...solver.unchecked_proofs import note_unchecked
@@ -37,6 +40,7 @@ from .change_sets import change_set_of
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ...models.eviction_limits import EvictionLimits
     from ...models.plan import Plan
     from ...models.snapshot import Snapshot
     from ...solver.options import SolveOptions
@@ -134,6 +138,27 @@ class TrialRunner:
 
     def changed_round(self, steps: Sequence[Step]) -> Snapshot | None:
         """Return the changed round; None if the API server would refuse the changes."""
+        changed = self._with_steps(steps)
+        if changed and any(step.kind == PRIORITY for step in steps):
+            return replace(changed, limits=self._limits_with_priority)
+        return changed
+
+    @cached_property
+    def _limits_with_priority(self) -> EvictionLimits:
+        """The round's limits, widened by the harm that greedy does after any one change of priority.
+
+        They do not depend on the other steps of a set, so a further step still cannot undo a fix.
+        """
+        limits, cluster = self._snapshot.limits, self.inputs.subject.cluster
+        if (harm := limits.greedy_harm) is None or not may_do_harm(cluster):
+            return limits
+        for step in self.menu.steps:
+            if step.kind == PRIORITY and not self.cutoff.expired and (changed := self._with_steps([step])):
+                changed = replace(changed, limits=replace(limits, greedy_harm=None))
+                harm = harm.union(greedy_harm(build_cluster(changed, like=cluster)))
+        return replace(limits, greedy_harm=harm)
+
+    def _with_steps(self, steps: Sequence[Step]) -> Snapshot | None:
         try:
             changed = apply_changes(self._snapshot, change_set_of(self.inputs, steps))
         except KubestowError:

@@ -157,6 +157,12 @@ def test_fit_names_the_limit_that_holds_a_copy_back():
     assert "PDB default/db is violated further" in " ".join(str(fitted).split())
 
 
+def test_suggested_priority_may_do_the_harm_that_greedy_then_does():
+    snapshot = cluster(node("a", cpu="1"), BARE.on("a"), low.named("late"), ks.priority_class("high", 100))
+    [answer] = ks.suggest(snapshot, "late", others_may_wait=True, alternatives=9).answer.answers
+    assert ["priority"] in [[step.kind for step in each.steps] for each in answer.suggestions]
+
+
 def test_why_names_the_limit_in_its_conflict():
     """The gang needs a victim, but greedy does not preempt for it."""
     members = high.named("member").member("job").times(2)
