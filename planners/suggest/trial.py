@@ -20,7 +20,6 @@ would refuse the changes, or if time ran out.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ...diagnosis.why.placeable import Verdict, options_for_step, placeable
@@ -40,7 +39,6 @@ from .change_sets import change_set_of
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ...models.eviction_limits import EvictionLimits
     from ...models.plan import Plan
     from ...models.snapshot import Snapshot
     from ...solver.options import SolveOptions
@@ -138,33 +136,21 @@ class TrialRunner:
 
     def changed_round(self, steps: Sequence[Step]) -> Snapshot | None:
         """Return the changed round; None if the API server would refuse the changes."""
-        changed = self._with_steps(steps)
-        if changed and any(step.kind == PRIORITY for step in steps):
-            return replace(changed, limits=self._limits_with_priority)
-        return changed
-
-    @cached_property
-    def _limits_with_priority(self) -> EvictionLimits:
-        """The round's limits, widened by the harm that greedy does after any one change of priority.
-
-        They do not depend on the other steps of a set, so a further step still cannot undo a fix.
-        """
-        limits, cluster = self._snapshot.limits, self.inputs.subject.cluster
-        if (harm := limits.greedy_harm) is None or not may_do_harm(cluster):
-            return limits
-        for step in self.menu.steps:
-            if step.kind == PRIORITY and not self.cutoff.expired and (changed := self._with_steps([step])):
-                changed = replace(changed, limits=replace(limits, greedy_harm=None))
-                harm = harm.union(greedy_harm(build_cluster(changed, like=cluster)))
-        return replace(limits, greedy_harm=harm)
-
-    def _with_steps(self, steps: Sequence[Step]) -> Snapshot | None:
         try:
             changed = apply_changes(self._snapshot, change_set_of(self.inputs, steps))
         except KubestowError:
             return None
         snapshot, _ = with_daemons_and_budgets(self._snapshot, changed)
-        return with_rollouts(replace(changed, snapshot=snapshot))[0].snapshot
+        snapshot = with_rollouts(replace(changed, snapshot=snapshot))[0].snapshot
+        if (harm := snapshot.limits.greedy_harm) is None or not self._widens_limits(steps):
+            return snapshot
+        unfixed = replace(snapshot, limits=replace(snapshot.limits, greedy_harm=None))
+        harm = harm.union(greedy_harm(build_cluster(unfixed, like=self.inputs.subject.cluster)))
+        return replace(snapshot, limits=replace(snapshot.limits, greedy_harm=harm))
+
+    def _widens_limits(self, steps: Sequence[Step]) -> bool:
+        """Whether a set may also do the harm that greedy does after it, as a higher priority asks for."""
+        return any(step.kind == PRIORITY for step in steps) and may_do_harm(self.inputs.subject.cluster)
 
     def _check_placeable(self, steps: tuple[Step, ...], changed: Snapshot) -> StepTrial | None:
         """Return a failure, unless some plan of a round places the subject and evicts no protected pod."""
@@ -229,6 +215,8 @@ class TrialRunner:
         return StepTrial(steps, self._all_series, plan.placed(), evicted, proven=plan.status == "OPTIMAL")
 
     def _failure(self, steps: tuple[Step, ...], fixed_series: frozenset[str]) -> StepTrial:
+        if self._widens_limits(steps):  # fewer steps may have other limits
+            return StepTrial(steps, self._all_series)
         if any(step.kind == NODE_TAINTS_POLICY for step in steps):
             # Its spread now honours taints, so a node that opens to it can lower the minimum.
             fixed_series |= {s.series for s in self.menu.steps if s.kind in (TOLERATION, UNCORDON, REPAIR)}

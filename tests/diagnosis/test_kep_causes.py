@@ -8,6 +8,7 @@ import random
 import pytest
 from support.builders import devices, dumps
 from support.builders.core import budget, cluster, group, node, pod
+from support.generators.variants import without_default_limits
 from support.sweeps import seeds
 
 import kubestow as ks
@@ -23,7 +24,8 @@ def solved(*objects):
 
 
 def only_cause(common, with_rule, without_rule):
-    assert not solved(*common, *without_rule).unschedulable
+    unlimited = without_default_limits(cluster(*common, *without_rule))
+    assert not ks.solve(unlimited, workers=1, work_limit=2).plan.unschedulable
     [cause] = solved(*common, *with_rule).pending_causes
     return cause
 

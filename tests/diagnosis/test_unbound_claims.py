@@ -88,7 +88,7 @@ CASES = {
 @pytest.mark.parametrize("name", CASES)
 def test_cause_names_the_reason_and_its_remedy(tmp_path, name):
     objects, reason, remedy = CASES[name]
-    cluster = load_objects(tmp_path, *NODES, pod("shop/db", claim="data"), *objects)
+    cluster = load_objects(tmp_path, *NODES, pod("shop/db", claim="data"), *objects, expand=False)
     cause = ks.explain(cluster, "db").document["rootCause"]
     assert reason in cause["text"]
     assert remedy in cause.get("remedy", "")

@@ -11,6 +11,7 @@ import numpy as np
 import pytest
 from support.assertions.plans import OPTIONS, solve_and_replay
 from support.builders.core import cluster, node, pod
+from support.generators.variants import without_default_limits
 from support.oracle.exhaustive import _Enumeration
 from support.runners.search_params import cp_sat_not_first, set_search_parameters
 from support.sweeps import seeds
@@ -109,7 +110,7 @@ class Rule:
         nodes = [node(f"n{k}", cpu="2") for k in range(rng.choice((2, 3)))]
         running = [pod(f"old-{k}").req(cpu="1").on(f"n{k // 2}") for k in range(rng.choice((0, 2, 3)))]
         pending = [pod(f"new-{k}").req(cpu="1").priority(10) for k in range(rng.choice((3, 4, 5)))]
-        plain = cluster(*nodes, *running, *pending)
+        plain = without_default_limits(cluster(*nodes, *running, *pending))  # a UID would protect a pod
         self.snapshot = replace(
             plain,
             pods=tuple(mark(item) if rng.random() < 0.6 else item for item in plain.pods),

@@ -11,6 +11,7 @@ from support.builders.core import budget, cluster, node, pod
 from support.generators.groups import small_groups
 from support.generators.guards import tiny_guards
 from support.generators.rounds import small
+from support.generators.variants import without_default_limits
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
@@ -127,7 +128,7 @@ def test_api_refuses_another_victim_if_filters_force_the_eviction_order():
         high.named("q").nodes("hostname", "In", "b"),
         PDB_OF_ONE,
     )
-    optimal, _ = solve_and_replay(snapshot)
+    optimal, _ = solve_and_replay(without_default_limits(snapshot))
     assert {e.pod: e.violates for e in optimal.evictions} == {
         "default/v": ("default/app",),
         "default/h": (),

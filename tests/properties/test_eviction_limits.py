@@ -12,6 +12,7 @@ from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, group, node
 from support.generators.eviction_limits import tiny_limits
 from support.generators.rounds import tiny
+from support.generators.variants import without_default_limits
 from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solve_in_components
 from support.sweeps import few_or_all
 
@@ -209,8 +210,9 @@ def test_plan_records_limits_from_options():
         "maxEvictions": 1,
         "maxViolations": 2,
         "neverEvict": ("app=db",),
+        "disruption": {"pdbEvictions": {}, "protectedVictims": ()},
     }
-    assert "limits" not in solve(FULL_NODES, OPTIONS).model_dump(by_alias=True)
+    assert "limits" not in solve(without_default_limits(FULL_NODES), OPTIONS).model_dump(by_alias=True)
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 import pytest
 from support.generators.guards import tiny_guards
+from support.generators.variants import without_default_limits
 from support.oracle.exhaustive import best_plan
 from support.oracle.valuation import eviction_level
 
@@ -14,7 +15,7 @@ def test_generated_rounds_cover_guarded_violations():
     """In some best plans, a guard moves a victim to a higher tier than its priority alone would."""
     counts = {"violating": 0, "guarded": 0, "moved": 0}
     for seed in range(30):
-        cluster = build_cluster(tiny_guards(seed))
+        cluster = build_cluster(without_default_limits(tiny_guards(seed)))
         best = best_plan(cluster)
         victims = [v for v in cluster.bound if Leave(v) in best.moves]
         default_tiers = {

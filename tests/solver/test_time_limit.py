@@ -238,5 +238,5 @@ def test_the_warning_of_further_preemption_is_a_guess_if_no_time_is_left(monkeyp
     solved = api.solve_round(contested(), replace(OPTIONS, work_limit=0.1))
     assert "would preempt" in next(harm_notes(solved))
     monkeypatch.setattr(cascade, "_MIN_CASCADE_SECONDS", 0.0)
-    monkeypatch.setattr(cascade, "with_replacements", pytest.fail)
+    monkeypatch.setattr(cascade, "_first_cascade", pytest.fail)
     assert "may preempt them in turn" in next(harm_notes(solved, deadline=Deadline(0.0)))

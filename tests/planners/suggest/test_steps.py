@@ -10,7 +10,7 @@ from support.builders import ecosystem
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 
-from kubestow.diagnosis.why import core
+from kubestow.diagnosis.why import core, proven_core
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.instances.what_if.file import read_changes
@@ -294,10 +294,11 @@ def test_no_expensive_call_starts_after_the_time_limit(monkeypatch, limit):
 
         return call
 
-    for name in ("question.menu_of", "trial.placeable", "trial.solve_round", "blocking.placeable"):
+    for name in ("question.menu_of", "trial.placeable", "trial.solve_round"):
         path = f"kubestow.planners.suggest.{name}"
         monkeypatch.setattr(path, counted(resolve_name(path)))
-    monkeypatch.setattr(core, "placeable", counted(core.placeable))
+    for module in (core, proven_core):
+        monkeypatch.setattr(module, "placeable", counted(module.placeable))
     distinct_pods = [pod(f"p{k}").req(cpu=f"{1000 + k}m") for k in range(200)]
     replicas = [pod(f"replica-{k}").req(cpu="2") for k in range(2)]
     snapshot = cluster(BIG.taint("dedicated"), *distinct_pods, *replicas)

@@ -1,6 +1,7 @@
 """The bounds that column generation reaches under a work limit, below tiers without slack."""
 
 import pytest
+from support.generators.variants import without_default_limits
 from support.runners.kernels import ensure_compiled, model_of
 
 import kubestow as ks
@@ -15,7 +16,7 @@ pytestmark = pytest.mark.slow
 
 
 def bound_after(work, shape, given, cost, nodes=200):
-    model = model_of(ks.generate("fleet", 1, nodes=nodes, shape=shape).snapshot)
+    model = model_of(without_default_limits(ks.generate("fleet", 1, nodes=nodes, shape=shape).snapshot))
     local = LocalSearch(model, ensure_compiled(search_kernel), seed=0)
     relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
     with metering():

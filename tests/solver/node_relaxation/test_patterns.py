@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from support.generators.variants import without_default_limits
 from support.runners.kernels import ensure_compiled, model_of
 
 import kubestow as ks
@@ -68,6 +69,7 @@ def test_campus_with_all_five_constraints_is_proven_above_its_lowest_priority(mo
     from benchmarks.gate.campus import campus_cluster
 
     methods = "local-search,node-relaxation,dive,integer-program"  # `dive` is the earlier name of `patterns`
-    plan = ks.solve(snapshot_of(campus_cluster(1, n_nodes=60)), work_limit=5, methods=methods).plan
+    snapshot = without_default_limits(snapshot_of(campus_cluster(1, n_nodes=60)))
+    plan = ks.solve(snapshot, work_limit=5, methods=methods).plan
     open_tiers = {tier.name for tier in plan.tiers if not tier.proven}
     assert open_tiers <= {"scheduled[priority=0]", "fallback"}

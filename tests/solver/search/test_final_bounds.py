@@ -80,7 +80,9 @@ def test_ctrl_c_during_the_final_bounds_returns_the_replayed_plan(monkeypatch):
         raise KeyboardInterrupt
 
     monkeypatch.setattr(BackgroundTask, "receive", interrupt)
-    plan = solved()
+    with pytest.raises(KeyboardInterrupt) as raised:
+        solved()
+    plan = raised.value.result.plan
     assert (plan.stats.interrupted, len(plan.placed())) == (True, 4)
 
 

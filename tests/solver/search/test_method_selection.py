@@ -4,6 +4,7 @@ import json
 
 import pytest
 from click.testing import CliRunner
+from support.generators.variants import without_default_limits
 from support.runners.search_params import set_search_parameters
 
 import kubestow as ks
@@ -103,7 +104,7 @@ def test_search_with_four_times_the_work_begins_with_the_turns_of_the_shorter_on
         return run(method, tier, deadline)
 
     monkeypatch.setattr(scheduler, "_run", recording)
-    cluster, plans = ks.generate("fleet", 1, nodes=20, shape="saas"), []
+    cluster, plans = without_default_limits(ks.generate("fleet", 1, nodes=20, shape="saas").snapshot), []
     for work_limit in (0.75, 3):
         turns.append([])
         plans.append(ks.solve(cluster, work_limit=work_limit).plan)

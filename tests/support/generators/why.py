@@ -16,6 +16,7 @@ from kubestow.diagnosis.why.reasons import lifted, reasons_of
 from kubestow.diagnosis.why.subjects import find_subject
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.groups import groups
+from kubestow.outcomes.default_limits import with_fixed_limits
 from kubestow.solver.options import SolveOptions
 from support.generators.devices import tiny_mixed
 from support.generators.group_trees import tiny_trees
@@ -78,6 +79,7 @@ def answer_errors(snapshot, name=None):
     if is_placeable or errors:
         return errors, "placed"
 
+    snapshot = with_fixed_limits(subject.cluster)  # as `why` does
     core = CoreSearch(snapshot, reasons, OPTIONS, None).find_core(counting_core)
     proof_for_pod = counting_proof(subject, core.reasons)
     proof = proof_for_pod or counting_proof_of_group(subject, core.reasons)
