@@ -45,7 +45,7 @@ def effect_table(report: StudyReport) -> Table:
     )
     if len(sizes := {effect.n for effect in report.effects}) == 1:
         note += f", of {min(sizes)}"
-    if min(sizes) < MIN_INSTANCES:
+    if any(n < MIN_INSTANCES for n in sizes):
         note += f"; {UNRELIABLE}"
     if any(effect.failed for effect in report.effects):
         note += "; pairs with a failed run are not in n"
