@@ -20,8 +20,11 @@ def is_protected(pod):
     )
 
 
-def excesses(snapshot, victims, greedy_victims):
-    """Return the PDBs and protected pods that some victims harm more than greedy's. Both are pod keys."""
+def excesses(snapshot, victims, greedy_victims, pdb_evictions=()):
+    """Return the PDBs and protected pods that some victims harm more than greedy's. Both are pod keys.
+
+    `pdb_evictions` are further pairs of a PDB and the number of its pods that may be evicted.
+    """
     pods = {pod.key: pod for pod in snapshot.pods}
 
     def n_evicted(budget, keys):
@@ -39,7 +42,11 @@ def excesses(snapshot, victims, greedy_victims):
             for budget in snapshot.pod_disruption_budgets
             if budget.spec.selector is not None
             and n_evicted(budget, victims)
-            > max(budget.status.disruptions_allowed or 0, n_evicted(budget, greedy_victims))
+            > max(
+                budget.status.disruptions_allowed or 0,
+                n_evicted(budget, greedy_victims),
+                dict(pdb_evictions).get(budget.key, 0),
+            )
         ),
     ]
 
@@ -48,7 +55,10 @@ def exceeds_default_limits(cluster, evicted):
     """Whether the eviction of some pods, none of them terminating, exceeds a round's default limits."""
     if cluster.snapshot.limits.disruption == "any" or not evicted:
         return False
+    victims = [cluster.pods[v].key for v in evicted]
+    if (fixed := cluster.snapshot.limits.greedy_harm) is not None:  # those of another round
+        return bool(excesses(cluster.snapshot, victims, fixed.protected_victims, fixed.pdb_evictions))
     if cluster not in _GREEDY_VICTIMS:
         infos = {cluster.pods[v].key: cluster.pods[v] for v, _, _ in run_to_quiescence(cluster).victims}
         _GREEDY_VICTIMS[cluster] = [key for key, info in infos.items() if not info.terminating]
-    return bool(excesses(cluster.snapshot, [cluster.pods[v].key for v in evicted], _GREEDY_VICTIMS[cluster]))
+    return bool(excesses(cluster.snapshot, victims, _GREEDY_VICTIMS[cluster]))
