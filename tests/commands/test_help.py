@@ -93,7 +93,9 @@ def test_bundled_names_and_files_are_completed():
         ),
         pytest.param("generate vol", ["plain,volumes"], id="generator family"),
         pytest.param(
-            "generate spread --set m", ["plain,max_skew=2", "plain,min_domains=0.3"], id="its parameters"
+            "generate spread --set m",
+            ["plain,max_skew=2", "plain,min_domains=0.3", "plain,missing_domains=0"],
+            id="its parameters",
         ),
         pytest.param("simulate --kube-version 1.37", ["plain,1.37"], id="a release that is spelled out"),
         pytest.param(
