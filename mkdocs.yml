@@ -38,63 +38,49 @@ markdown_extensions:
 
 nav:
   - index.md
-  - Guides:
+  - Core:
       - install.md
-      - Walk-throughs:
+      - Solve a round:
           - walkthrough-operator.md
-          - walkthrough-research.md
-          - walkthrough-scheduler.md
-      - keps.md
-      - output.md
-      - conditional.md
-      - troubleshooting.md
-      - Load a cluster:
+          - keps.md
           - input.md
           - live.md
-          - gangs.md
-          - workload-kinds.md
-      - Diagnose pending pods:
-          - explain.md
-          - why.md
-          - suggest.md
-          - quotas.md
-      - Plan capacity:
-          - fit.md
-          - what-if.md
-          - provision.md
-          - node-pools.md
-          - consolidate.md
+          - output.md
+      - Study schedulers:
+          - walkthrough-research.md
+          - five-constraints.md
+          - studies.md
+      - Catch regressions:
+          - walkthrough-scheduler.md
+          - regress.md
+          - schedulers.md
+      - Python:
+          - python.md
+          - tutorials/first-round.ipynb
+          - tutorials/model.ipynb
+      - How it works:
+          - model.md
+          - constraints.md
+          - algorithms.md
+          - proof.md
+          - time-limits.md
+          - preferences.md
+      - benchmarks.md
+      - limitations.md
+  - Extras:
+      - explain.md
+      - provision.md
+      - what-if.md
       - Move pods:
           - drain.md
           - rebalance.md
-          - check.md
           - apply.md
-      - Report and monitor:
-          - report.md
-          - exporter.md
-      - Run experiments:
-          - studies.md
-          - five-constraints.md
-          - schedulers.md
-          - regress.md
-          - simulate.md
-          - openb.md
-      - Python:
-          - python.md
-          - extend.md
-          - tutorials/first-round.ipynb
-          - tutorials/model.ipynb
-          - tutorials/fragmentation.ipynb
-  - Concepts:
-      - model.md
-      - time-limits.md
-      - preferences.md
-      - constraints.md
-      - lifecycle.md
-      - algorithms.md
-      - proof.md
-      - certificates.md
-      - limitations.md
+          - lifecycle.md
+      - gangs.md
+      - report.md
+      - simulate.md
+      - extend.md
+      - tutorials/fragmentation.ipynb
   - Reference:
       - glossary.md
       - reference/commands.md
@@ -118,9 +104,8 @@ nav:
       - reference/queue.md
       - reference/deviations.md
       - reference/generators.md
-      - benchmarks.md
       - CHANGELOG.md
-  - Development:
+  - Contributors:
       - CONTRIBUTING.md
       - architecture.md
       - self-checks.md

@@ -395,7 +395,7 @@ def consolidate(
     extensions: Sequence[ExtensionBlock] = (),
     **search: Unpack[Search],
 ) -> Advice[Consolidation]:
-    """Minimise the cluster's price by adding and removing nodes (docs/consolidate.md).
+    """Minimise the cluster's price by adding and removing nodes (docs/provision.md).
 
     Parameters
     ----------

@@ -101,7 +101,7 @@ class Cluster(Shown):
         )
 
     def without_quotas(self) -> Cluster:
-        """Return the cluster as if its job queues had no quotas (docs/quotas.md)."""
+        """Return the cluster as if its job queues had no quotas (docs/gangs.md)."""
         notes = (*self.snapshot.notes, QUOTAS_IGNORED)
         return replace(self, snapshot=replace(self.snapshot, quotas=(), ignores_quotas=True, notes=notes))
 
@@ -154,7 +154,7 @@ def load(
         A file or folder of manifests, the name of a bundled instance, or a list of those that form one
         cluster. For openb, its node and pod files.
     input_format, format_options : str
-        `manifests`, or `openb` with options such as `"nodes=80,shuffle=1"` (docs/openb.md).
+        `manifests`, or `openb` with options such as `"nodes=80,shuffle=1"` (docs/input.md).
     kube_version : str, optional
         The kube-scheduler release, 1.33 to 1.38. Default: the API server's, the newest kubelet's, or 1.36.
     now : datetime, optional
@@ -280,7 +280,7 @@ def openb(
     feature_gates: str,
     watch: ProgressListener,
 ) -> Cluster:
-    """Load the openb trace from its node and pod files (docs/openb.md)."""
+    """Load the openb trace from its node and pod files (docs/input.md)."""
     from ..instances.traces.openb import load_openb
     from ..instances.traces.openb_options import OpenbOptions
     from ..models.kubernetes.features import FeatureGates

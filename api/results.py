@@ -392,7 +392,7 @@ class Answer(Result):
     Attributes
     ----------
     document : mapping
-        The document of the command of the same name (docs/why.md, docs/explain.md).
+        The document of the command of the same name (docs/explain.md).
     """
 
     document: Mapping[str, Any]

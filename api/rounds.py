@@ -429,7 +429,7 @@ def why(
     extensions: Sequence[ExtensionBlock] = (),
     **search: Unpack[Search],
 ) -> Answer:
-    """Prove whether any plan places a pod or group (docs/why.md); `search` as in `solve`.
+    """Prove whether any plan places a pod or group (docs/explain.md); `search` as in `solve`.
 
     Parameters
     ----------

@@ -32,7 +32,7 @@ def load_trace(nodes: int, shuffle: int | None, gpus: str, pods: int = 0) -> Sna
     if nodes <= 3:
         folder, names = SAMPLE, ("nodes.csv", "pods.csv")
     elif not TRACE.is_dir():
-        raise FileNotFoundError(f"the openb trace is not in {TRACE}; docs/openb.md says where to get it")
+        raise FileNotFoundError(f"the openb trace is not in {TRACE}; docs/input.md says where to get it")
     options = OpenbOptions(nodes=nodes, pods=pods or overload_pod_count(nodes), shuffle=shuffle, gpus=gpus)  # type: ignore[arg-type]
     return load_openb(folder / names[0], folder / names[1], options)
 
@@ -71,7 +71,7 @@ OPENB = register(
         title="The openb trace",
         description="""
 The first n nodes of a seeded shuffle, with 1.3 times their share of the pods, so that not all fit. The
-last row is the unmodified trace. *GPUs* are [summed per node or modelled as devices](openb.md).
+last row is the unmodified trace. *GPUs* are [summed per node, or devices](input.md#the-openb-trace).
 
 Three direct models run on the second row only, so their other cells are empty: CP-SAT with a Boolean per pod
 and node, CP-SAT with counts of equivalent pods, and an integer program in HiGHS. They get the same time and

@@ -192,7 +192,7 @@ harmless_option = click.option(
     "--assume-harmless",
     metavar="NAME",
     multiple=True,
-    help="Raise no condition for this unmodelled key, field or kind (docs/conditional.md). May be repeated.",
+    help="Raise no condition for this unmodelled key, field or kind (docs/limitations.md). May be repeated.",
 )
 input_options = options(
     click.option(
@@ -216,7 +216,7 @@ input_options = options(
         type=click.Choice(["manifests", OPENB]),
         default="manifests",
         show_default=True,
-        help="Input format. openb takes two files, NODES.csv and PODS.csv (docs/openb.md).",
+        help="Input format. openb takes two files, NODES.csv and PODS.csv (docs/input.md).",
     ),
     click.option(
         "--format-options",

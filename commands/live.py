@@ -21,7 +21,7 @@ cluster_options = options(
 kinds_option = click.option(
     "--kinds",
     metavar="FILE",
-    help="Also list the kinds that this file's WorkloadKind objects describe (docs/workload-kinds.md).",
+    help="Also list the kinds that this file's WorkloadKind objects describe (docs/input.md).",
 )
 live_options = options(
     click.option(

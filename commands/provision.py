@@ -49,7 +49,7 @@ Examples:
 @click.option(
     "--consolidate",
     is_flag=True,
-    help="Also remove nodes or replace them with cheaper ones (docs/consolidate.md).",
+    help="Also remove nodes or replace them with cheaper ones (docs/provision.md).",
 )
 @click.option(
     "--group-label",

@@ -57,7 +57,7 @@ Examples:
     is_flag=True,
     help="Allow other pods to be evicted or left unscheduled.",
 )
-@click.option("--costs", metavar="FILE", type=FILE, help="Costs and limits of steps (docs/suggest.md).")
+@click.option("--costs", metavar="FILE", type=FILE, help="Costs and limits of steps (docs/explain.md).")
 @click.option(
     "--node-groups",
     metavar="FILE",

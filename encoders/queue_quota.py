@@ -12,7 +12,7 @@ final state is enough: placements only add usage, and victims may be evicted fir
 
 `reclaim_rows` adds the limits on evictions from other queues.
 
-Source: docs/quotas.md; kueue pkg/cache/scheduler/resource_node.go.
+Source: docs/gangs.md; kueue pkg/cache/scheduler/resource_node.go.
 
 A `QuotaNode` is a node of the quota tree, not of the cluster. Its `placed` and `released` list the pod
 classes and victim classes that are charged to it directly, with the amount for each pod.

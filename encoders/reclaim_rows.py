@@ -9,7 +9,7 @@ For each limit of `framework.rules.reclaiming`, let a[j,q] be the amount of quot
 A child of q frees at most its excess over its retained amount. So each such child has a literal that
 subtracts this excess instead of the child's jobs, and the solver chooses the smaller of the two.
 
-Source: docs/quotas.md; kueue pkg/scheduler/preemption/classical.
+Source: docs/gangs.md; kueue pkg/scheduler/preemption/classical.
 """
 
 from __future__ import annotations

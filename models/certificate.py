@@ -1,4 +1,4 @@
-"""The certificate of a tier's bound, as stored in a plan document (docs/certificates.md).
+"""The certificate of a tier's bound, as stored in a plan document (docs/proof.md).
 
 A *tier* is one level of the lexicographic objective. A certificate lists multipliers for the rows
 (constraints) of a linear relaxation. `kubestow check` rebuilds the rows from the input, and verifies that

@@ -1,4 +1,4 @@
-"""Quotas of job queues: a forest of limits with borrowing and lending (docs/quotas.md).
+"""Quotas of job queues: a forest of limits with borrowing and lending (docs/gangs.md).
 
 A quota covers its `retained` amount itself, and only its usage above that counts for its parent:
 

@@ -1,4 +1,4 @@
-"""Summarise a round as numbers, which the exporter publishes as metrics (docs/exporter.md)."""
+"""Summarise a round as numbers, which the exporter publishes as metrics (docs/report.md)."""
 
 from __future__ import annotations
 

@@ -55,7 +55,7 @@ class SolveOptions:
     work_limit : float or None
         Deterministic work units in place of `time_limit`. The search then uses one core of this machine.
     certifier : callable or None
-        Finds certificates of the finished plan's bounds (docs/certificates.md).
+        Finds certificates of the finished plan's bounds (docs/proof.md).
     limits : EvictionLimits
         Eviction limits; if set, they replace the snapshot's.
     outer_time_limit : float or None

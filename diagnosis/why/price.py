@@ -49,7 +49,7 @@ def cost_of_placing(
     Returns
     -------
     dict
-        A JSON value (docs/why.md): `answer` is `placed`, `atACost` or `placeable`.
+        A JSON value (docs/explain.md): `answer` is `placed`, `atACost` or `placeable`.
     """
     keys = frozenset(snapshot.asked)
     placeable = {"answer": "placeable", **placement_fields(answer)}

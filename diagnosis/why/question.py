@@ -73,7 +73,7 @@ def why(
     Returns
     -------
     dict
-        A JSON value (docs/why.md): `answer` is `placed`, `atACost`, `placeable`, `impossible` or `open`.
+        A JSON value (docs/explain.md): `answer` is `placed`, `atACost`, `placeable`, `impossible` or `open`.
 
     Raises
     ------

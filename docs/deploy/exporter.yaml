@@ -197,7 +197,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: exporter
-        # The image needs kubestow, its compiled search and kubectl: see docs/exporter.md
+        # The image needs kubestow, its compiled search and kubectl: see docs/report.md
         image: registry.example.com/kubestow:latest
         command: [kubestow]
         args: [exporter, --live, --listen=:9899, --interval=5m, --time-limit=60, --workers=2]

@@ -1,7 +1,7 @@
 """QueueQuota: a pod must fit the quotas of its job queue.
 
 kube-scheduler has no such plugin: a queueing system checks this before or instead of it. Every profile gets
-the filter if the input has quotas. Source: docs/quotas.md.
+the filter if the input has quotas. Source: docs/gangs.md.
 
 `base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
 passes, and otherwise selects a reason. A *fork* is the filter's data for one node.

@@ -715,7 +715,7 @@ instances:
     renderer is too large for the small nodes; a job needs three pods in one rack; a pod requests two
     cards of one model, but the only two cards differ; an archive's volume is on a node that is half
     full.
-  source: "written for kubestow; the worked examples of docs/why.md"
+  source: "written for kubestow; the worked examples of docs/explain.md"
   greedy: >-
     places none of them.
   optimal: >-
@@ -762,7 +762,7 @@ instances:
   story: >-
     A suspended Job needs 16 GPUs in one rack. Two racks have 22 free GPUs between them, but inference pods
     run in both. `kubestow rebalance kueue-free-a-rack --goal admit` empties the rack that needs fewer moves.
-  source: "written for kubestow; docs/quotas.md walks through it"
+  source: "written for kubestow; docs/gangs.md walks through it"
   greedy: >-
     leaves the Job pending.
   optimal: >-
@@ -776,7 +776,7 @@ instances:
   story: >-
     Four suspended Jobs share 24 free GPUs. One exceeds its queue's quota, one needs a whole rack, and one
     needs more GPUs than are free. `kubestow explain queued-jobs detect --why` names the rule for a Job.
-  source: "written for kubestow; docs/quotas.md walks through it"
+  source: "written for kubestow; docs/gangs.md walks through it"
   greedy: >-
     starts only the smallest Job.
   optimal: >-
@@ -855,7 +855,7 @@ instances:
     Two nodes of four cpu, of which one is cordoned. On the other a web server of three cpu runs, and a
     higher-priority pod of one cpu is stuck terminating; a second web server requests two cpu and is
     pending. Uncordoning is enough; otherwise two things have to change at once, or a node is bought.
-  source: "written for kubestow; docs/suggest.md walks through it"
+  source: "written for kubestow; docs/explain.md walks through it"
   greedy: >-
     leaves the second web server pending.
   optimal: >-
@@ -871,7 +871,7 @@ instances:
     buy and remove with `kubestow provision provision-consolidate --node-groups three-sizes
     --consolidate --group-label pool`: replacing both large nodes together with a medium and a small one
     is cheaper than replacing one at a time. A database without a controller keeps the medium node.
-  source: "written for kubestow; docs/consolidate.md walks through it"
+  source: "written for kubestow; docs/provision.md walks through it"
   greedy: >-
     places the web server.
   optimal: >-

@@ -1,4 +1,4 @@
-"""Read the costs of `suggest`'s steps from a file (docs/suggest.md has the format)."""
+"""Read the costs of `suggest`'s steps from a file (docs/explain.md has the format)."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ class Target(NamedTuple):
             for file, content in read_files([self.kinds]):
                 objects.add_file(file, content)
         if self.kinds and not objects.of(WorkloadKind):
-            raise InputError(self.kinds, "", "", "has no WorkloadKind; docs/workload-kinds.md has an example")
+            raise InputError(self.kinds, "", "", "has no WorkloadKind; docs/input.md has an example")
         return objects.of(WorkloadKind)
 
     @property

@@ -1,4 +1,4 @@
-"""Node labels: those that pods select, and those that describe hardware (docs/node-pools.md).
+"""Node labels: those that pods select, and those that describe hardware (docs/provision.md).
 
 Source of the AWS labels: aws/karpenter-provider-aws pkg/providers/instancetype/types.go.
 """

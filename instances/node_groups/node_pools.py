@@ -1,4 +1,4 @@
-"""Combine Karpenter NodePools with a catalogue of instance types (docs/node-pools.md).
+"""Combine Karpenter NodePools with a catalogue of instance types (docs/provision.md).
 
 An *offer* is one kind of node that can be bought; its first object is the Node, and its *stock* is how many
 the provider has. A pool turns each offer that meets its requirements into *variants*, one for each

@@ -1,6 +1,6 @@
 """Keep pods that do not select Windows off the Windows instance types of a mixed catalogue.
 
-A Linux pod rarely has an OS selector, so it would otherwise fit those nodes (docs/node-pools.md). An *offer*
+A Linux pod rarely has an OS selector, so it would otherwise fit those nodes (docs/provision.md). An *offer*
 is one kind of node that can be bought.
 """
 

@@ -1,6 +1,6 @@
 """Snapshots from the openb trace: a production GPU cluster as two CSV files, nodes and pods.
 
-The trace was published with "Beware of Fragmentation" (USENIX ATC'23); docs/openb.md says where to get it.
+The trace was published with "Beware of Fragmentation" (USENIX ATC'23); docs/input.md says where to get it.
 Nodes have `sn, cpu_milli, memory_mib, gpu, model`; pods have `name, cpu_milli, memory_mib, num_gpu,
 gpu_milli` and, in most lists, `gpu_spec` (models joined by `|`) and `qos`.  With `num_gpu` 1, `gpu_milli` is
 the share of one GPU in thousandths; with more it is 1000, whole GPUs.

@@ -1,4 +1,4 @@
-"""Options for reading the openb trace: its size, order and GPU representation (docs/openb.md)."""
+"""Options for reading the openb trace: its size, order and GPU representation (docs/input.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Costs and limits of the steps that `kubestow suggest` considers (docs/suggest.md).
+"""Costs and limits of the steps that `kubestow suggest` considers (docs/explain.md).
 
 A step is one change that may let a pod be scheduled, such as adding a toleration or a node.
 """

@@ -1,4 +1,4 @@
-"""The pod or gang that `kubestow fit` copies to find out how many more fit in a cluster (docs/fit.md).
+"""The pod or gang that `kubestow fit` copies to find out how many more fit in a cluster (docs/provision.md).
 
 A *gang* is a pod group whose members start together. `Template.add_copies` returns a snapshot with a number
 of pending copies, which `fit` then schedules.

@@ -357,7 +357,7 @@ class CoreRule(PlanModel):
 
 
 class WhyProof(PlanModel):
-    """Why no plan places the pods: totals by node or domain, or a solver proof (docs/why.md)."""
+    """Why no plan places the pods: totals by node or domain, or a solver proof (docs/explain.md)."""
 
     kind: Literal["counting", "countingByDomain", "search"]
     staying: list[str] | None = None
@@ -391,7 +391,7 @@ class WhyTier(PlanModel):
 
 
 class WhyAnswer(DocumentModel):
-    """`kubestow explain --why`; the fields present depend on `answer` (docs/why.md).
+    """`kubestow explain --why`; the fields present depend on `answer` (docs/explain.md).
 
     The *subject* is the pod or group in question, and `pods` are its pods. If the optimal plan leaves them
     pending, it is compared with the *forced* plan: the best one that places them.

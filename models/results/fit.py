@@ -1,4 +1,4 @@
-"""The document of `kubestow fit`: how many copies of a pod or of a gang a cluster takes (docs/fit.md).
+"""The document of `kubestow fit`: how many copies of a pod or of a gang a cluster takes (docs/provision.md).
 
 The copies are placed twice: by the solver (`optimal`), and by the simulated kube-scheduler (`greedy`).
 """

@@ -1,4 +1,4 @@
-"""The document of `kubestow suggest`: the best changes after which pods are placed (docs/suggest.md).
+"""The document of `kubestow suggest`: the best changes after which pods are placed (docs/explain.md).
 
 The *subject* is the pending pod or group that is asked about. A *step* is a single change to the cluster or
 to a workload, and has a cost. A suggestion is a set of steps.

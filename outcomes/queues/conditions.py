@@ -1,4 +1,4 @@
-"""The conditions that follow from a best plan's placements and victims (docs/quotas.md, "The rules")."""
+"""The conditions that follow from a best plan's placements and victims (docs/gangs.md, "Quotas")."""
 
 from __future__ import annotations
 

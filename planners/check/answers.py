@@ -12,8 +12,8 @@ rule is to remove it from the input.
   an independent model (`booleans`).
 
 Three snapshots occur: `snapshot` is the input, `query` adds the subject's pods as `asked`, and `relaxed` is
-`query` with all rules outside the core lifted. A *row* is the JSON object of one rule of a core. docs/why.md
-describes the fields of the document.
+`query` with all rules outside the core lifted. A *row* is the JSON object of one rule of a core.
+docs/explain.md describes the fields of the document.
 """
 
 from __future__ import annotations

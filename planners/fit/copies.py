@@ -2,7 +2,7 @@
 
 The copies are added to the round, at a priority level of their own (`models.inputs.template`), so the answer
 is the number of pods scheduled at that level. The round must have more copies than fit, so their number is
-doubled for as long as all are placed. *Greedy* is kube-scheduler's algorithm. See docs/fit.md.
+doubled for as long as all are placed. *Greedy* is kube-scheduler's algorithm. See docs/provision.md.
 
 If gang membership affects no filter, the members are first counted as *ungrouped* pods, without their gang.
 That search is faster, and gives a bound and a starting plan for the gangs (`fit_gangs`).

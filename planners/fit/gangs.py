@@ -5,7 +5,7 @@ are equivalent to m ungrouped pods. So if at most p ungrouped pods fit, at most 
 plan with p ungrouped pods yields one with p // m gangs, provided that it passes the replay.
 
 Ungrouped pods form one class of the model, whereas each gang forms its own, so the search is faster. See
-docs/fit.md.
+docs/provision.md.
 """
 
 from __future__ import annotations

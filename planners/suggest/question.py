@@ -1,6 +1,6 @@
 """The entry point of `suggest`: find the best changes that would place a pod or pod group.
 
-The method has five stages (docs/suggest.md):
+The method has five stages (docs/explain.md):
 
 1. Solve the unchanged round. A change may not harm the pods that its best plan places or keeps running.
 2. Build the menu of steps for the pod or group.

@@ -2,7 +2,7 @@
 
 The master problem holds a no-good cut for each failed trial, and its cheapest remaining set is tried next.
 The first set that helps is the cheapest of all, since every cheaper one was ruled out by a proof. Before a
-cut is added, it is strengthened by adding steps for as long as the same proof holds (docs/suggest.md).
+cut is added, it is strengthened by adding steps for as long as the same proof holds (docs/explain.md).
 
 A *step* is one elementary change to the cluster. Steps that relax the same rule further and further, such as
 maxSkew + 1 and maxSkew + 2, form a *series*, in which a step's position is its *level*. A set has at most one

@@ -1,4 +1,4 @@
-"""The terminal report of `kubestow explain --why`, rendered from its JSON document (docs/why.md).
+"""The terminal report of `kubestow explain --why`, rendered from its JSON document (docs/explain.md).
 
 The *subject* is the pod or pod group that was asked about. The document's `answer` selects the report:
 

@@ -1,7 +1,7 @@
 """Version 2 certificates prove only valid bounds, and exported models have the plan's optimum.
 
 Version 2 aggregates nodes into pools. `solve` falls back to it if it finds no certificate of version 3, which
-has a knapsack for each node (docs/certificates.md).
+has a knapsack for each node (docs/proof.md).
 """
 
 import subprocess

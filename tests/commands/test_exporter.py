@@ -270,7 +270,7 @@ def test_dashboard_panels_fit_without_overlap():
 
 
 def test_docs_list_exactly_the_exported_metrics():
-    page = (DOCS / "exporter.md").read_text()
+    page = (DOCS / "report.md").read_text()
     assert set(re.findall(r"`(kubestow_\w+)`", page)) == EXPORTED
 
 

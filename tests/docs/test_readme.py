@@ -26,7 +26,7 @@ def test_every_command_has_example():
 
 
 def test_troubleshooting_quotes_messages_that_exist():
-    page = (ROOT / "docs/troubleshooting.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/limitations.md").read_text(encoding="utf-8").partition("## Troubleshooting")[2]
     quoted = re.findall(r"`([^`]+)`", " ".join(re.findall(r"(?m)^\| (`[^|]+)", page)))
     source = "".join(file_of(name).read_text(encoding="utf-8") for name in modules())
     assert len(quoted) >= 10

@@ -249,7 +249,7 @@ def test_the_commands_read_the_trace(command):
     assert "default/half-b" in result.stdout
 
 
-@pytest.mark.skipif(not TRACE.is_dir(), reason="the openb trace is not here: docs/openb.md")
+@pytest.mark.skipif(not TRACE.is_dir(), reason="the openb trace is not here: docs/input.md")
 class TestPublishedTrace:
     def test_full_trace_has_expected_sizes(self):
         snapshot = load_openb(
