@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from .api.round_view import RoundView
     from .api.rounds import compare, explain, fit, greedy, pending, solve, trace, why
     from .api.scenarios import load_scenario
-    from .api.scoring import score
     from .api.simulations import simulate
     from .api.studies import Study
     from .api.study_results import Studied, StudiedFolder
@@ -105,7 +104,6 @@ __all__ = [
     "provision",
     "rebalance",
     "reserve_plugin",
-    "score",
     "score_plugin",
     "simulate",
     "solve",
@@ -139,7 +137,6 @@ _EXPORTS = {
     "api.round_view": ("RoundView",),
     "api.rounds": ("compare", "explain", "fit", "greedy", "pending", "solve", "trace", "why"),
     "api.scenarios": ("load_scenario",),
-    "api.scoring": ("score",),
     "api.simulations": ("simulate",),
     "api.studies": ("Study",),
     "api.study_results": ("Studied", "StudiedFolder"),

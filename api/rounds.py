@@ -66,7 +66,7 @@ _PENDING_SECONDS: Final = 10.0
 def solve(
     instance: Instance,
     *,
-    scheduler: str | Path = "optimal",
+    scheduler: str | Path | Sequence[str] | SchedulerFunction = "optimal",
     export_model: str | Path | None = None,
     export_tier: str | None = None,
     weight_by: str | None = None,
@@ -80,8 +80,10 @@ def solve(
     Parameters
     ----------
     instance : Cluster, Snapshot, str or Path
-    scheduler : str or Path
-        `optimal`, `greedy`, or the file of a KubeSchedulerConfiguration, with which greedy then runs.
+    scheduler : str, Path, sequence of str or callable
+        `optimal`, `greedy`, or your own as in `Study`: a function, a command or the file of a
+        KubeSchedulerConfiguration. Your own runs for at most `time_limit`, and its plan is replayed without
+        a search for the optimum.
     weight_by : str, optional
         Maximise the weight of placed pods before their number: a resource, `annotation:KEY` or `gangs`.
     export_model : str or Path, optional
@@ -102,7 +104,7 @@ def solve(
     Raises
     ------
     KubestowError
-        If the input is invalid or uses an unsupported feature.
+        If the input is invalid or uses an unsupported feature, or your scheduler fails or breaks a rule.
     """
     from ..comparison.analyses import run_analysed
     from ..runtime.output_file import output_file, require_writable
@@ -117,7 +119,7 @@ def solve(
             cluster, prefer=options.prefer, limits=search.get("limits"), topology=topology, progress=progress
         )
     if scheduler != "optimal":
-        return solution_of_scheduler(cluster, scheduler, options.time_limit, options, topology, progress)
+        return _solution_of_scheduler(cluster, scheduler, options, topology, progress)
     if export_model is not None:
         from ..solver.model_export import exported, require_format
 
@@ -169,10 +171,9 @@ def greedy(
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
-def solution_of_scheduler(
+def _solution_of_scheduler(
     cluster: Cluster,
     scheduler: str | Path | Sequence[str] | SchedulerFunction,
-    timeout: float,
     options: SolveOptions,
     topology: bool | str,
     progress: ProgressCallback | None,
@@ -180,6 +181,7 @@ def solution_of_scheduler(
     """Run a user's scheduler, and replay its decisions."""
     from .regressions import decisions_of, served_by
 
+    timeout = options.time_limit
     cluster = served_by(cluster, scheduler, timeout)
     solved, notes = decisions_of(scheduler, timeout, cluster.snapshot, options, observer(progress).watch)
     plan = solved.plan.model_copy(update={"notes": tuple(notes)})

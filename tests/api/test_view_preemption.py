@@ -32,7 +32,7 @@ def test_earlier_victims_use_up_pdb():
         ks.budget("db", allowed=1, app="db"),
         ks.pod("web").req(cpu="1").priority(9).times(2),
     )
-    solution = ks.score(cluster, schedule)
+    solution = ks.solve(cluster, scheduler=schedule)
     assert "default/batch" in solution.evicted
     assert solution >= ks.greedy(cluster)
 

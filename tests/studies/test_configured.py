@@ -41,20 +41,20 @@ def _repository(tmp_path, monkeypatch):
         Path(f"{name}.yaml").write_text(cluster.to_manifest())
 
 
-def test_score_runs_configuration_without_search(monkeypatch):
+def test_solve_runs_configuration_without_search(monkeypatch):
     monkeypatch.setattr("kubestow.solver.round.plan_search", None)
-    assert ks.score(WON, "most.yaml") > ks.greedy(WON)
-    assert ks.score(LOST, Path("most.yaml")) < ks.greedy(LOST)
+    assert ks.solve(WON, scheduler="most.yaml") > ks.greedy(WON)
+    assert ks.solve(LOST, scheduler=Path("most.yaml")) < ks.greedy(LOST)
 
 
 def test_python_solve_takes_the_schedulers_of_the_command():
-    assert ks.solve(WON, scheduler="most.yaml").plan.placed() == ks.score(WON, "most.yaml").plan.placed()
+    assert len(ks.solve(WON, scheduler="most.yaml").placed) == 3
     assert ks.solve(WON, scheduler="greedy").plan.placed() == ks.greedy(WON).plan.placed()
 
 
 def test_configuration_as_a_mapping_is_not_run_as_a_command():
     with pytest.raises(ks.KubestowError, match="write a configuration to a file"):
-        ks.score(WON, {"apiVersion": "kubescheduler.config.k8s.io/v1"})
+        ks.solve(WON, scheduler={"apiVersion": "kubescheduler.config.k8s.io/v1"})
 
 
 def test_solve_and_compare_take_configuration():
@@ -68,8 +68,8 @@ def test_solve_and_compare_take_configuration():
 def test_profile_of_another_name_schedules_its_own_pods_and_the_default_ones():
     write_configuration(profile=PACKING | {"schedulerName": "packer"})
     named = [pod.changed(lambda raw: raw["spec"].update(schedulerName="packer")) for pod in PODS]
-    assert len(ks.score(WON, "most.yaml").placed) == 3
-    assert len(ks.score(ks.cluster(NODES, named), "most.yaml").placed) == 3
+    assert len(ks.solve(WON, scheduler="most.yaml").placed) == 3
+    assert len(ks.solve(ks.cluster(NODES, named), scheduler="most.yaml").placed) == 3
 
 
 def test_suite_stores_configuration_and_catches_its_edit(monkeypatch):
@@ -124,13 +124,13 @@ def test_configuration_that_greedy_cannot_follow_is_refused(fields, message):
     head = json.loads(Path("most.yaml").read_text())
     Path("most.yaml").write_text(json.dumps(head | fields))
     with pytest.raises(ks.KubestowError, match=message):
-        ks.score(WON, "most.yaml")
+        ks.solve(WON, scheduler="most.yaml")
 
 
 def test_configuration_that_disables_a_filter_fails():
     write_configuration(profile={"plugins": {"multiPoint": {"disabled": [{"name": "NodeResourcesFit"}]}}})
     with pytest.raises(ks.KubestowError, match="Insufficient cpu"):
-        ks.score(ks.cluster(NODES, ks.pod("huge").req(cpu="9")), "most.yaml")
+        ks.solve(ks.cluster(NODES, ks.pod("huge").req(cpu="9")), scheduler="most.yaml")
 
 
 @pytest.mark.parametrize("argument", ["most.yaml", "default-scheduler=most.yaml", "./most"])
