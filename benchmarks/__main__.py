@@ -48,7 +48,7 @@ def _parse_arguments(specs: dict[str, BenchSpec]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"of {', '.join(specs)}; all by default")
     parser.add_argument("--quick", action="store_true", help="run only small cases, as a smoke test")
-    parser.add_argument("--write", action="store_true", help=f"put the tables into {page.PAGE.name}")
+    parser.add_argument("--write", action="store_true", help=f"update the manual or {page.STORED.name}")
     parser.add_argument("--resume", action="store_true", help="reuse the rows measured at this commit")
     parser.add_argument("--kept", action="store_true", help="print the stored results without measuring")
     parser.add_argument("--list", action="store_true", help="list the benchmarks")
@@ -75,7 +75,7 @@ def _parse_arguments(specs: dict[str, BenchSpec]) -> argparse.Namespace:
 
 
 def _report(spec: BenchSpec, options: argparse.Namespace) -> None:
-    """Print a benchmark's table and, with `--write`, update its section of the manual."""
+    """Print a benchmark's table and, with `--write`, update its section."""
     if options.kept:
         rows: list[Row] = list(stored_rows_in_order(spec))
     elif not options.quick and spec.skip_reason and (reason := spec.skip_reason()):

@@ -7,7 +7,7 @@ from kubestow.comparison.first_attempt import after_first_attempt
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.plan import Plan, Rights
-from kubestow.models.tiers import kind_of, level_tier
+from kubestow.models.tiers import kind_of
 from kubestow.solver.api import solve_both_rounds
 from kubestow.solver.options import SolveOptions
 
@@ -22,6 +22,19 @@ from .rights import placed_by_priority
 
 def _total(plan: Plan, kind: str) -> int:
     return sum(tier.value for tier in plan.tiers if kind_of(tier.name) == kind)
+
+
+def first_open_tier(plan: Plan, greedy: Plan) -> dict[str, str]:
+    """Return the cells for a plan's first unproven tier: its name, and its value, bound and greedy's."""
+    if (tier := next((tier for tier in plan.tiers if not tier.proven), None)) is None:
+        return {"open_tier": "none", "open_values": "–"}
+    values = (
+        tier.value,
+        tier.bound,
+        next((each.value for each in greedy.tiers if each.name == tier.name), None),
+    )
+    cells = ("–" if value is None else f"{value:,}" for value in values)
+    return {"open_tier": f"`{tier.name}`", "open_values": " / ".join(cells)}
 
 
 def measure(
@@ -40,13 +53,12 @@ def measure(
     solved, baseline = solve_both_rounds(cluster, options)
     greedy, optimal = baseline.plan, solved.plan
     pending = sum(not pod.spec.node_name for pod in cluster.pods)
-    gap = sum(abs(tier.value - (tier.bound or 0)) for tier in optimal.tiers if level_tier(tier.name))
     return {
         "pending": pending,
         "greedy": placed_by_priority(greedy),
         "optimal": placed_by_priority(optimal),
         **{kind: f"{_total(greedy, kind)} / {_total(optimal, kind)}" for kind in ("violations", "evicted")},
-        "gap": gap / pending,
+        **first_open_tier(optimal, greedy),
         "took": optimal.stats.wall_seconds,
         **(second_search(cluster, solved, seconds) if searches_again else {}),
     }
@@ -55,14 +67,12 @@ def measure(
 CAMPUS = register(
     BenchSpec(
         name="campus",
-        title="All five constraints at once",
+        title="Time and quality by size",
         description=(
             "A generated campus of seed 1, with topology spread, `minDomains`, rack gangs, "
-            "shared GPUs and guarded PDBs.\nPlaced pods are listed by priority, highest first. The *pod gap* "
-            "is the sum of the gaps of all placement, violation and\neviction tiers, as a share of the "
-            "pending pods. It varies between runs."
+            "shared GPUs and guarded PDBs.\nPlaced pods are listed by priority, highest first."
         ),
-        cases=tuple({"nodes": nodes, "seconds": 60.0} for nodes in (300, 1000)),
+        cases=tuple({"nodes": nodes, "seconds": 60.0} for nodes in (30, 100, 300, 1000)),
         quick_cases=({"nodes": 4, "seconds": 0.3},),
         measure=measure,
         columns=(
@@ -73,7 +83,8 @@ CAMPUS = register(
             Column("kubestow", "{optimal}"),
             Column("violations, greedy / kubestow", "{violations}"),
             Column("victims, greedy / kubestow", "{evicted}"),
-            Column("pod gap", "{gap:.1%}"),
+            Column("first unproven tier", "{open_tier}"),
+            Column("its plan / bound / greedy", "{open_values}"),
             Column("MiB", "{peak_mb:.0f}"),
         ),
     )
@@ -84,7 +95,7 @@ DRIVERS = register(
         name="drivers",
         title="Devices as drivers publish them",
         description=(
-            "The same on generated nodes with 8 GPUs: with MIG partitions, with NICs under one PCIe root, "
+            "Generated nodes with 8 GPUs: with MIG partitions, with NICs under one PCIe root, "
             "shared by memory and cores,\nor mixed. `inference` has all five constraints on its GPU nodes, "
             "in unequal zones. The optimum evicts pods to free their devices,\n"
             "[which kube-scheduler does not](model.md#rights)."
@@ -116,9 +127,9 @@ EDGE = register(
         name="edge",
         title="Gangs with a driver and workers",
         description=(
-            "The same on a generated edge cluster, with Spark and MPI jobs as rack gangs, SR-IOV functions "
+            "A generated edge cluster, with Spark and MPI jobs as rack gangs, SR-IOV functions "
             "and shared NICs.\nThe search was not tuned on its seed, 4. With kube-scheduler's "
-            "[rights](model.md#rights), the bounds are weak,\nso the pod gap says little."
+            "[rights](model.md#rights), the bounds are weak."
         ),
         cases=tuple(
             {"nodes": nodes, "seconds": 60.0, "rights": rights}

@@ -136,8 +136,9 @@ OVER_TIME = register(
         name="over-time",
         title="Optimal rounds over time",
         description=f"""
-The first {N_WINDOWS} windows of two [traces](#published-data) each start on empty nodes of 8 GPUs, and jobs
-above 8 GPUs are gangs. A virtual cluster of Philly gets {NODES["Philly"]} nodes, so that jobs queue, and
+The first {N_WINDOWS} windows of two [traces](benchmarks.md#published-data) each start on empty
+nodes of 8 GPUs, and jobs above 8 GPUs are gangs.
+A virtual cluster of Philly gets {NODES["Philly"]} nodes, so that jobs queue, and
 Helios the {NODES["Helios"]} nodes of its two virtual clusters. The last rows replay the whole extract of
 Helios, whose backlog outlasts a window. Greedy scores CPUs and GPUs by either strategy. Optimal rounds start
 from {BASELINE}'s plan and have a work limit of 1. Hindsight has one of {WINDOW_WORK} for a window, and of

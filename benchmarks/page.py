@@ -1,6 +1,7 @@
 """The pages of results: each benchmark writes its own section between its own markers."""
 
 import platform
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from importlib.metadata import version
@@ -15,6 +16,8 @@ from .revision import UNKNOWN
 
 PAGE: Final = Path(__file__).resolve().parent.parent / "docs" / "benchmarks.md"
 SELF_CHECKS: Final = PAGE.with_name("self-checks.md")
+STORED: Final = Path(__file__).resolve().with_name("results.md")
+"""The tables that the manual does not show."""
 IMAGES: Final = PAGE.parent / "img"
 
 
@@ -92,9 +95,15 @@ def replace_section(page: str, name: str, text: str) -> str:
     return before + block + after
 
 
+def with_links_to_manual(text: str) -> str:
+    """Return a section whose links and pictures, written for the manual's folder, work from `STORED`."""
+    return re.sub(r"\]\((?=[\w/-]+\.(?:md|svg))", "](../docs/", text)
+
+
 def write_section(name: str, text: str, page: Path | None = None) -> None:
-    """Write a section into a page, by default the one that has it."""
-    page = page or (
-        SELF_CHECKS if f"<!-- end: {name} -->" in SELF_CHECKS.read_text(encoding="utf-8") else PAGE
-    )
+    """Write a section into a page: by default the manual's page that has it, or else `STORED`."""
+    in_manual = (each for each in (PAGE, SELF_CHECKS) if f"<!-- end: {name} -->" in each.read_text("utf-8"))
+    page = page or next(in_manual, STORED)
+    if page == STORED:
+        text = with_links_to_manual(text)
     write_file(page, replace_section(page.read_text(encoding="utf-8"), name, text))

@@ -81,8 +81,8 @@ PUBLISHED = register(
         name="published",
         title="Published clusters",
         description="""
-[Data](#published-data) of Alibaba and Google. The nodes are empty and all pods are pending. The best known
-value is a placement of all pods. *Total* and *MiB* include reading the manifests.""",
+[Data](benchmarks.md#published-data) of Alibaba and Google. The nodes are empty and all pods are pending.
+The best known value is a placement of all pods. *Total* and *MiB* include reading the manifests.""",
         cases=(
             {"name": "Tianchi, two fifths", "seconds": 60.0},
             {"name": "Tianchi", "seconds": 120.0},

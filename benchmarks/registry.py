@@ -36,7 +36,7 @@ class FurtherTable:
 
 @dataclass(frozen=True, slots=True)
 class BenchSpec:
-    """One benchmark: a table with a row for each case, and a section of docs/benchmarks.md.
+    """One benchmark: a table with a row for each case, and a section of the manual or of `results.md`.
 
     Attributes
     ----------

@@ -55,9 +55,9 @@ def test_duplicate_benchmark_name_is_rejected(benchmarks):
         benchmarks.register(spec)
 
 
-@pytest.mark.parametrize("file", ["benchmarks.md", "self-checks.md"])
+@pytest.mark.parametrize("file", ["benchmarks.md", "self-checks.md", "../benchmarks/results.md"])
 def test_every_page_section_belongs_to_benchmark(benchmarks, file):
-    text = (ROOT / "docs" / file).read_text()
+    text = (ROOT / "docs" / file).read_text().replace("](../docs/", "](")
     specs = benchmarks.load_all()
     names = re.findall(r"<!-- benchmark: (.*) -->", text)
     assert names
@@ -167,6 +167,24 @@ def test_revision_names_the_commit_and_marks_changed_code(benchmarks, tmp_path, 
     git("commit", "--quiet", "--message", "Start")
     write(changed, "new")
     assert describe_revision(tmp_path) == f"commit {git('rev-parse', 'HEAD')[:8]}{suffix}"
+
+
+def test_table_outside_the_manual_is_stored_with_working_links(benchmarks, tmp_path, monkeypatch):
+    page = importlib.import_module("benchmarks.page")
+    monkeypatch.setattr(page, "STORED", tmp_path / "results.md")
+    page.STORED.write_text("# Results\n")
+    page.write_section("new", "[a](model.md#rights) [b](#local)")
+    assert "[a](../docs/model.md#rights) [b](#local)" in page.STORED.read_text()
+
+
+def test_campus_row_describes_the_first_unproven_tier(benchmarks):
+    first_open_tier = importlib.import_module("benchmarks.campus").first_open_tier
+    compared = kubestow.compare("zone-spread-dead-end", work_limit=5)
+    plan, greedy = compared.optimal.plan, compared.greedy.plan
+    assert first_open_tier(plan, greedy) == {"open_tier": "none", "open_values": "–"}
+    unproven = plan.tiers[0].model_copy(update={"bound": 8, "proven": False})
+    cells = first_open_tier(plan.model_copy(update={"tiers": (unproven, *plan.tiers[1:])}), greedy)
+    assert cells == {"open_tier": "`scheduled[priority=100]`", "open_values": "7 / 8 / 5"}
 
 
 def test_table_names_the_commit_that_measured_its_rows(benchmarks, tmp_path, monkeypatch):
