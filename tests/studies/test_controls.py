@@ -172,7 +172,7 @@ def test_readme_quotes_effects_of_the_manuals_table():
     table = (ROOT / "docs/five-constraints.md").read_text(encoding="utf-8").split("<!-- effects:")[1]
     readme = (ROOT / "README.md").read_text(encoding="utf-8")
     quoted = re.findall(
-        r"(\d\.\d) more [\w ]+ \((?:95% interval )?(\d\.\d) to (\d\.\d)\)", " ".join(readme.split())
+        r"(\d\.\d) more [\w ]+ \((?:95% interval )?(-?\d\.\d) to (\d\.\d)\)", " ".join(readme.split())
     )
-    assert quoted
+    assert len(quoted) == 3
     assert [each for each in quoted if "{} ({},{})".format(*each) not in table] == []
