@@ -182,8 +182,9 @@ def test_campus_row_describes_the_first_unproven_tier(benchmarks):
     compared = kubestow.compare("zone-spread-dead-end", work_limit=5)
     plan, greedy = compared.optimal.plan, compared.greedy.plan
     assert first_open_tier(plan, greedy) == {"open_tier": "none", "open_values": "–"}
-    unproven = plan.tiers[0].model_copy(update={"bound": 8, "proven": False})
-    cells = first_open_tier(plan.model_copy(update={"tiers": (unproven, *plan.tiers[1:])}), greedy)
+    unproven = {"scheduled[priority=100]": {"bound": 8, "proven": False}}
+    tiers = tuple(tier.model_copy(update=unproven.get(tier.name)) for tier in plan.tiers)
+    cells = first_open_tier(plan.model_copy(update={"tiers": tiers}), greedy)
     assert cells == {"open_tier": "`scheduled[priority=100]`", "open_values": "7 / 8 / 5"}
 
 
