@@ -1,5 +1,5 @@
 # provision-consolidate: Dear nodes, each a third used.
-# The story, its source and what to expect are in index.yaml; docs/provision.md walks through it.
+# The story, its source and what to expect are in index.yaml; docs/consolidate.md walks through it.
 #
 #   large-1   8 cpu  api-0 2, web-0 1
 #   large-2   8 cpu  api-1 2, web-1 1
