@@ -16,7 +16,7 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.index.caches import Dependency, cached
 from ..framework.plugins.base import StaticFilter
 from ..framework.plugins.node_resources_fit import resource_demand
-from ..framework.rules.affinity_groups import matching_term_groups
+from ..framework.rules.affinity_groups import matching_carriers
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -166,5 +166,5 @@ def depends_only_on_resources(cluster: Cluster, state: State, i: int) -> bool:
     return (
         filters[-1:] == [framework.resources_filter]
         and all(isinstance(plugin, StaticFilter) for plugin in filters[:-1])
-        and not matching_term_groups(cluster, "required_anti_affinity", i)
+        and not matching_carriers(cluster, "required_anti_affinity", i)
     )

@@ -32,7 +32,7 @@ from ..index.affinity import AffinityTerm
 from ..index.matchers import Matcher
 from ..index.shortfalls import Shortfall, describe_selector, format_label, format_pod_names
 from ..rules.affinity import matches_all
-from ..rules.affinity_groups import TermKind, matching_term_groups, term_matcher
+from ..rules.affinity_groups import TermKind, matching_carriers, matching_term_groups, term_matcher
 from .base import MAX_NODE_SCORE, DomainFilter, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
@@ -402,11 +402,11 @@ def _preferences(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iter
             if matcher is not None:
                 yield cluster.domains(term.topology_key), matcher, sign * term.weight
     if args.hard_pod_affinity_weight:
-        for group in matching_term_groups(cluster, "required_affinity", i):
+        for group in matching_carriers(cluster, "required_affinity", i):
             yield cluster.domains(group.term.topology_key), group.carriers, args.hard_pod_affinity_weight
     existing: tuple[tuple[TermKind, int], ...] = (("preferred_affinity", 1), ("preferred_anti_affinity", -1))
     for kind, sign in existing:
-        for group in matching_term_groups(cluster, kind, i):
+        for group in matching_carriers(cluster, kind, i):
             yield cluster.domains(group.term.topology_key), group.carriers, sign * group.term.weight
 
 
@@ -414,7 +414,7 @@ def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
     """Return the counts that matter for pods of i's class, None if there is nothing to count."""
     terms = cluster.pods[i].terms
     existing: dict[str, list[Matcher]] = {}
-    for group in matching_term_groups(cluster, "required_anti_affinity", i):
+    for group in matching_carriers(cluster, "required_anti_affinity", i):
         existing.setdefault(group.term.topology_key, []).append(group.carriers)
     if not existing and not terms.required_affinity and not terms.required_anti_affinity:
         return None

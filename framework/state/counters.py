@@ -16,7 +16,7 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..definitions.domains import Bins
-from ..index.matchers import CountClassMembers, Matcher
+from ..index.matchers import CountClassMembers, Matcher, signed_sum
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -92,6 +92,8 @@ class Counters:
         int64[N], or int64[bins.size + 1] whose last entry counts the nodes that are in no bin
             Read-only, and valid until the state changes.
         """
+        if matcher.parts:
+            return signed_sum(matcher.parts, lambda part: self.get(part, bins, node_of, terminating))
         excludes_terminating = terminating is not None
         key = (matcher.number, excludes_terminating, bins)
         if (cached := self._counters.get(key)) is not None:
@@ -112,6 +114,8 @@ class Counters:
 
     def in_bin(self, matcher: Matcher, bins: Bins, number: int, node_of: "NDArray[np.int32]") -> int:
         """Return one bin's count, including terminating pods. A few pods are counted without a counter."""
+        if matcher.parts:
+            return sum(sign * self.in_bin(part, bins, number, node_of) for part, sign in matcher.parts)
         if (counts := self.sparse(matcher, bins, node_of, None)) is not None:
             return counts.get(number, 0)
         return self.get(matcher, bins, node_of, None).item(number)

@@ -17,7 +17,7 @@ from ..cycle.runtime import framework_for
 from ..definitions.arrays import Ints
 from ..dra.repeated_allocation import UNKNOWN
 from ..plugins.dynamic_resources import DynamicResources
-from ..rules.affinity_groups import matching_term_groups
+from ..rules.affinity_groups import matching_carriers
 from .member_kinds import Kind, is_excluded_by, kinds_of
 from .placement import Placement, PlacementAttempt, PodGroupInfo
 from .pod_count import copies_fitting
@@ -193,7 +193,7 @@ def _capacities(state: "State", kind: Kind, limit: int, *, shares_devices: bool)
     if (
         member.ports
         or member.terms.required_anti_affinity
-        or matching_term_groups(cluster, "required_anti_affinity", i)
+        or matching_carriers(cluster, "required_anti_affinity", i)
     ):
         # The filters ran without the nominated pods.
         counts[[n for j, n in state.nominated.items() if counts[n] and is_excluded_by(cluster, i, j)]] = (

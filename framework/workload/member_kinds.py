@@ -19,7 +19,7 @@ from ..index.quota_charges import is_charged
 from ..index.signature import signature
 from ..plugins.base import Scope
 from ..plugins.node_resources_fit import resource_demand
-from ..rules.affinity_groups import matching_term_groups
+from ..rules.affinity_groups import matching_carriers
 from ..rules.spread import hard_constraints
 from ..volumes.pod_volumes import uses_of
 from .placement import PodGroupInfo
@@ -56,7 +56,7 @@ def kinds_of(variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo) 
         if pod_key is None or demand is None or (custom := _custom_filters_key(state, i)) is None:
             return None
         # Labels matter only if an anti-affinity can match them.
-        labels_matter = has_terms or matching_term_groups(cluster, "required_anti_affinity", i)
+        labels_matter = has_terms or matching_carriers(cluster, "required_anti_affinity", i)
         key = pod_key, custom, cluster.pods[i].count_class if labels_matter else None
         kind_of |= dict.fromkeys(pods, by_key.setdefault(key, Kind([], demand, bool(pod_key[1]))))
         claim_specs.add(pod_key[1])

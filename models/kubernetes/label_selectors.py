@@ -88,6 +88,13 @@ class CompiledSelector(NamedTuple):
         """Return the selector with further requirements."""
         return compile_requirements((*self.requirements, *more))
 
+    def split_exceptions(self) -> "tuple[CompiledSelector, list[Requirement]]":
+        """Return the selector without its `NotIn` requirements, and the `In` that each of them negates."""
+        exceptions = [item._replace(operator="In") for item in self.requirements if item.operator == "NotIn"]
+        if not exceptions:
+            return self, exceptions
+        return CompiledSelector(tuple([r for r in self.requirements if r.operator != "NotIn"])), exceptions
+
 
 def compile_requirements(requirements: tuple[Requirement, ...]) -> CompiledSelector:
     """Return a selector with its requirements in a canonical order, each once."""

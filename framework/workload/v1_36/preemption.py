@@ -30,7 +30,7 @@ from ...cycle.runtime import framework_for
 from ...definitions import names, rights
 from ...definitions.default_plugins import POST_FILTER
 from ...definitions.status import Code, Status
-from ...rules.affinity_groups import matching_term_groups
+from ...rules.affinity_groups import matching_carriers
 from ...rules.groups import groups
 from ..attempt import assume_on_plugins, try_placement
 from ..evictable import shared_by_preemptors
@@ -149,7 +149,7 @@ def _nodes_that_matter(
     # Scores decide whether members fit only if they differ.
     are_equivalent = len(kinds) == 1 and not cluster.pods[members[0]].terms.required_anti_affinity
     for i in members:
-        if matching_term_groups(cluster, "required_anti_affinity", i):
+        if matching_carriers(cluster, "required_anti_affinity", i):
             return None
         if not are_equivalent and (
             not is_local(cluster, i) or framework_for(cluster, i).scores_by_other_nodes(i)
