@@ -30,6 +30,7 @@ from ..models.plan_model import VerdictCondition
 from ..reports.diagnosis.evidence import contradiction_notes
 from ..reports.diagnosis.wording import root_cause_document
 from ..runtime.deadline import NEVER, Deadline
+from ..runtime.memory import bulk_allocation
 from ..solver.failures import collecting_errors
 from ..solver.proofs.certifier import certify
 from .arguments import require_integer, require_string
@@ -164,11 +165,11 @@ def greedy(
     options = search_options({"prefer": prefer})
     cluster = weighted(cluster_from(instance), weight_by)
     solved = solve_greedy_round(_with_limits(cluster, limits), options.prefer, **progress_arguments(progress))
-    plan = solved.plan.model_copy(update=_explanation(cluster, solved))
-    plan = with_notes_and_conditions(
-        plan, (*plan.notes, *contradiction_notes(contradictions(cluster.snapshot, plan)))
-    )
-    return _solution(cluster, replace(solved, plan=plan), topology)
+    with bulk_allocation():
+        plan = solved.plan.model_copy(update=_explanation(cluster, solved))
+        recorded = contradiction_notes(contradictions(cluster.snapshot, plan))
+        plan = with_notes_and_conditions(plan, (*plan.notes, *recorded))
+        return _solution(cluster, replace(solved, plan=plan), topology)
 
 
 def _solution_of_scheduler(

@@ -27,9 +27,6 @@ from .causes.details import details_of
 from .causes.facts import fact
 from .causes.grouping import MAX_DETAILED
 from .causes.summary import pending_causes
-from .why.proven_core import core_of
-from .why.reasons.origins import origin_of
-from .why.subjects import unplaced_subject
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -101,6 +98,9 @@ class Conflicts:
 
     def find(self, key: str, options: SolveOptions, deadline: Deadline, *, counting_only: bool) -> None:
         """Look for a pod's conflict before the plan, and else after it, as others have taken its place."""
+        from .why.proven_core import core_of
+        from .why.reasons.origins import origin_of
+        from .why.subjects import unplaced_subject
 
         def core_in(cluster: Cluster) -> Sequence[Reason]:
             subject = unplaced_subject(cluster, cluster.pod_index[key], self._placed)

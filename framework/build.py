@@ -15,6 +15,7 @@ layer.
 """
 
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -28,12 +29,15 @@ from .classes.plugin_keys import plugin_keys
 from .definitions.arrays import Ints
 from .dra.index import device_index
 from .dra.pod_claims import UnusableClaimError
+from .index.caches import inherit
 from .index.cluster import Cluster
 from .index.label_usage import LabelUsage
 from .index.matchers import LabelClass, MatcherIndex
 from .index.podinfo import PodInfo
 from .index.signature import claims_as_written, common_signature, individual_signature
 from .volumes.signature import VolumeSignatures
+from .volumes.storage import storage_of
+from .volumes.unbound_volumes import unbound_volumes_of
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
@@ -43,6 +47,17 @@ _PODS_PER_REPORT: Final = 1024
 
 # Placeholder for the claims of a pod that has any.
 _HAS_CLAIMS: Final = "some"
+
+# The fields of a snapshot that `Storage` reads.
+_STORAGE_FIELDS: Final = (
+    "persistent_volume_claims",
+    "persistent_volumes",
+    "storage_classes",
+    "csi_drivers",
+    "csi_storage_capacities",
+)
+
+_NO_PODS: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
 def build_cluster(
@@ -61,6 +76,34 @@ def build_cluster(
     return cluster
 
 
+def with_added_pods(
+    cluster: Cluster, snapshot: Snapshot, watch: ProgressListener = ignore_progress
+) -> Cluster:
+    """Return the index of a snapshot that has a cluster's nodes and pods, and then further pending pods.
+
+    Schedule only those on it: the others keep their classes, even if an added pod shares their claims.
+    """
+    own_pods = cluster.snapshot.pods
+    with bulk_allocation():
+        extended = Cluster(replace(snapshot, pods=snapshot.pods[len(own_pods) :]), watch, beside=cluster)
+        added = extended.pods
+        if not (
+            (snapshot.nodes, snapshot.pods[: len(own_pods)]) == (cluster.snapshot.nodes, own_pods)
+            and not cluster.label_usage.reads_all
+            and cluster.label_usage.covers(added)
+            and extended.prepend(cluster, snapshot)
+        ):
+            return build_cluster(snapshot, watch, like=cluster)
+        extended.label_usage = cluster.label_usage
+        if all(getattr(snapshot, name) == getattr(cluster.snapshot, name) for name in _STORAGE_FIELDS):
+            inherit(extended, cluster, storage_of, unbound_volumes_of)
+        count_classes = _CountClasses(extended)
+        for info in (*(cluster.pods[i] for i in cluster.count_class_representatives), *added):
+            count_classes.assign(info)  # in the same order as before, so the earlier numbers stay
+        _number_classes(extended, count_classes, _Signatures(extended).of(added), cluster.count_class_of)
+    return extended
+
+
 def classify(
     cluster: Cluster, watch: ProgressListener = ignore_progress, *, asks_plugins: bool = False
 ) -> None:
@@ -68,17 +111,16 @@ def classify(
 
     Without `asks_plugins`, the caller must keep apart the pods that users' code distinguishes.
     """
+    originals = (info for info in cluster.pods if info.index not in cluster.first_replica)
+    cluster.label_usage = LabelUsage(cluster.snapshot, cluster.profiles.values(), originals)
     count_classes = _CountClasses(cluster)
-    signatures = _Signatures(cluster)
-    claimless_signatures = []
     for info in cluster.pods:
         if info.index % _PODS_PER_REPORT == 0:
             watch("classifying: pods", info.index, len(cluster.pods))
             checkpoint(info.index and _PODS_PER_REPORT)
         count_classes.assign(info)
-        info.signature, without_claims = signatures.of(info)
-        claimless_signatures.append(without_claims)
-    _number_classes(cluster, count_classes, claimless_signatures)
+    signatures = _Signatures(cluster).of(cluster.pods)
+    _number_classes(cluster, count_classes, signatures)
     for info in cluster.pods:
         info.certificate_class = info.cls_ignoring_claims
         info.certificate_label_class = info.label_class
@@ -86,30 +128,34 @@ def classify(
         count_classes = _CountClasses(cluster, keys)
         for info in cluster.pods:
             count_classes.assign(info)
-        _number_classes(cluster, count_classes, claimless_signatures)
+        _number_classes(cluster, count_classes, signatures)
     cluster.parse_cache.release_inherited()
     cluster.first_replica.clear()
 
 
 def _number_classes(
-    cluster: Cluster, count_classes: "_CountClasses", claimless_signatures: list[int]
+    cluster: Cluster, count_classes: "_CountClasses", signatures: Ints, earlier: Ints = _NO_PODS
 ) -> None:
-    """Index the count classes, and combine them with the signatures into classes."""
+    """Index the count classes, and combine them with the signatures into classes.
+
+    `earlier` has the count classes of the first pods, if those have their classes already.
+    """
+    pods = cluster.pods[len(earlier) :]
+    own = np.array([info.count_class for info in pods], dtype=np.int64)
     cluster.count_class_representatives = count_classes.first_pods
-    cluster.count_class_of = np.array([info.count_class for info in cluster.pods], dtype=np.int64)
+    cluster.count_class_of = np.concatenate([earlier, own])
     cluster.matchers = count_classes.matcher_index()
-    classes = _pair_numbers(cluster.count_class_of, [info.signature for info in cluster.pods])
-    claimless_classes = _pair_numbers(cluster.count_class_of, claimless_signatures)
-    for info, cls, claimless_class in zip(cluster.pods, classes, claimless_classes, strict=True):
+    pairs = signatures * len(cluster.pods) + own
+    classes, claimless_classes = (_in_order_of_appearance(row, len(earlier)) for row in pairs)
+    for info, cls, claimless_class in zip(pods, classes, claimless_classes, strict=True):
         info.cls = cls
         info.cls_ignoring_claims = claimless_class
 
 
-def _pair_numbers(count_classes: Ints, signatures: list[int]) -> list[int]:
-    """Number the distinct pairs of a count class and a signature, in order of appearance."""
-    pairs = np.array(signatures, dtype=np.int64) * len(count_classes) + count_classes
-    _, first, inverse = np.unique(pairs, return_index=True, return_inverse=True)
-    numbers: list[int] = first.argsort().argsort()[inverse].tolist()
+def _in_order_of_appearance(values: Ints, start: int) -> list[int]:
+    """Number the distinct values from `start`."""
+    _, first, inverse = np.unique(values, return_index=True, return_inverse=True)
+    numbers: list[int] = (start + first.argsort().argsort())[inverse].tolist()
     return numbers
 
 
@@ -126,7 +172,7 @@ class _CountClasses:
 
     def __init__(self, cluster: Cluster, keys: "Sequence[Hashable] | None" = None) -> None:
         self.first_pods: list[int] = []
-        self._label_usage = LabelUsage(cluster)
+        self._label_usage = cluster.label_usage
         self._keys = keys
         self._label_classes: list[LabelClass] = []
         self._label_class_of_count_class: list[int] = []
@@ -188,13 +234,31 @@ class _Signatures:
             for reference in claim.status.reserved_for
         }
 
-    def of(self, info: PodInfo) -> tuple[int, int]:
+    def of(self, pods: "Sequence[PodInfo]") -> Ints:
+        """Return both numbers (`_of`) for K pods that have their count classes; int64[2, K].
+
+        A signature includes the node. So a running pod that is the only one of its count class there forms a
+        class whatever its other fields are, and gets a negative number for its node instead.
+        """
+        nodes = np.array([info.initial_node for info in pods], dtype=np.int64)
+        places = nodes * len(self._cluster.pods) + np.array(
+            [info.count_class for info in pods], dtype=np.int64
+        )
+        _, place_of, sizes = np.unique(places, return_inverse=True, return_counts=True)
+        numbers: Ints = np.tile(~nodes, (2, 1))
+        for n_done, i in enumerate(np.flatnonzero((nodes < 0) | (sizes[place_of] > 1)).tolist(), 1):
+            if n_done % _PODS_PER_REPORT == 0:
+                checkpoint(_PODS_PER_REPORT)
+            numbers[0, i], numbers[1, i] = self._of(pods[i])
+        return numbers
+
+    def _of(self, info: PodInfo) -> tuple[int, int]:
         """Return the numbers of a pod's full signature and of its signature without the content of claims."""
         spec = info.pod.spec
         if not (spec.volumes or spec.resource_claims):
-            # A pod that is reused from another cluster has a number already.
-            number = info.signature if info.signature >= 0 else self._number_of(info, (), "")
-            return number, number
+            if info.signature < 0:  # a pod that is reused from another cluster may have a number already
+                info.signature = self._number_of(info, (), "")
+            return info.signature, info.signature
         claims = claims_as_written(info, self._pods_with_reserved_claims)
         volumes = self._volumes.of(info.index)
         without_claims = self._number_of(info, volumes, self._claims_placeholder(info) if claims else "")

@@ -28,7 +28,7 @@ from ..models.lifecycle.new_volumes import is_unsubmitted, with_new_volumes
 from ..models.lifecycle.pod_factory import with_new_pods
 from ..models.notes import Unmodelled, first_few
 from ..models.snapshot import OBJECT_FIELDS, Documents, Snapshot
-from ..runtime.memory import bulk_allocation
+from ..runtime.memory import bulk_allocation, reading_input
 from ..runtime.progress import ProgressListener, ignore_progress
 from .autoscalers import apply_minimums
 from .completeness import input_gaps, was_listed
@@ -113,7 +113,7 @@ def parse_snapshot(
     again.
     """
     objects = Objects(listener, defers_stored_errors=True)
-    with bulk_allocation():
+    with reading_input():
         empty, checksum = True, 0
         for file, content in contents:
             empty &= not objects.add_file(file, content)

@@ -37,7 +37,8 @@ class RoundSnapshot(Snapshot):
         """Return a snapshot with other pods, and other values of some attributes."""
         snapshot = object.__new__(cls)
         vars(snapshot).update(vars(base), **values, _read_pods=read_pods)
-        vars(snapshot).pop("pods", None)
+        for name in ("pods", "pod_positions"):
+            vars(snapshot).pop(name, None)
         return snapshot
 
     @cached_property

@@ -6,9 +6,10 @@ nothing derived from them; derived numbers are in `framework.index.cluster`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import cached_property
 from typing import Final, get_args, get_origin, get_type_hints
 
 from .eviction_limits import EvictionLimits
@@ -203,6 +204,16 @@ class Snapshot:
     runtime_classes: tuple[RuntimeClass, ...] = ()
     custom_resources: tuple[CustomResource, ...] = ()
     quotas: tuple[Quota, ...] = ()
+
+    @cached_property
+    def pod_positions(self) -> Mapping[str, int]:
+        """The position of each pod, by key."""
+        return {pod.metadata.key: position for position, pod in enumerate(self.pods)}
+
+    def pods_named(self, keys: Iterable[str | None]) -> list[Pod]:
+        """Return those of some pods that exist, in input order. Only the first call reads all pods."""
+        positions = {self.pod_positions.get(key, -1) for key in keys if key}
+        return [self.pods[position] for position in sorted(positions - {-1})]
 
 
 def _object_fields() -> dict[type[KubeObject], str]:

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 _GROWTH_PER_COLLECTION = 1.1  # so the cost of full collections is proportional to that of the allocations
 
 _is_heap_frozen = False
-_blocks_after_collection = 0
+_blocks_after_collection: int | None = None  # None before the first round
 
 
 @contextmanager
@@ -64,9 +64,22 @@ def collect_young() -> None:
     gc.collect(1)
 
 
+@contextmanager
+def reading_input() -> Iterator[None]:
+    """Allocate in bulk, and do not count that growth towards `collect_if_due`: an input is no garbage."""
+    global _blocks_after_collection
+    before = sys.getallocatedblocks()
+    with bulk_allocation():
+        yield
+    if _blocks_after_collection is not None:
+        _blocks_after_collection += max(sys.getallocatedblocks() - before, 0)
+
+
 def collect_if_due() -> None:
     """Free the reference cycles of earlier rounds if the heap has grown enough. Call it between rounds."""
     global _blocks_after_collection
-    if gc.isenabled() and sys.getallocatedblocks() >= _GROWTH_PER_COLLECTION * _blocks_after_collection:
+    if _blocks_after_collection is None:
+        _blocks_after_collection = sys.getallocatedblocks()
+    elif gc.isenabled() and sys.getallocatedblocks() >= _GROWTH_PER_COLLECTION * _blocks_after_collection:
         gc.collect()
         _blocks_after_collection = sys.getallocatedblocks()

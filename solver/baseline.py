@@ -13,6 +13,7 @@ from ..outcomes.default_limits import NO_HARM, harm_of, set_greedy_harm
 from ..outcomes.objective import ObjectiveVector, evaluate_outcome
 from ..outcomes.outcome import Outcome
 from ..outcomes.replay import inadmissible
+from ..runtime.memory import bulk_allocation
 from ..runtime.progress import ProgressListener, ignore_progress
 from .cycle_loops import prepare_greedy
 
@@ -50,6 +51,7 @@ class GreedyResult(NamedTuple):
         return self.better_run or GreedyRun(self.outcome, self.value)
 
 
+@bulk_allocation()
 def greedy_outcome(
     cluster: Cluster, prefer: str = "none", listener: ProgressListener = ignore_progress
 ) -> tuple[Outcome, ObjectiveVector]:

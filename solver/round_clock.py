@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from ..runtime.deadline import NEVER, Deadline, monotonic
 from ..runtime.interrupts import run_to_the_end
-from ..runtime.memory import collection_paused
+from ..runtime.memory import bulk_allocation
 from ..runtime.timetable import Timetable, at_least_quick, pass_seconds, preference_seconds
 from ..runtime.work import is_metering, metering
 from .engines.engine import has_spare_core
@@ -136,7 +136,7 @@ class RoundClock(Timetable):
 
     def to_the_end(self, work: Callable[[], T]) -> T:
         """Run a step that the answer needs, deferring the first Ctrl-C."""
-        with collection_paused():  # a full garbage collection costs as much as building the plan
+        with bulk_allocation():  # a full garbage collection costs as much as building the plan
             result, interrupted = run_to_the_end(work)
         self.interrupted |= interrupted
         return result

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ...framework.build import build_cluster
+from ...framework.build import build_cluster, with_added_pods
 from ...framework.cycle.cycle import apply, schedule_one
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 
 _MIN_CASCADE_SECONDS: Final = 1.0
 _CASCADE_SECONDS_PER_POD: Final = 3e-5  # for indexing the cluster again, before the first cycle
+_FIRST_VICTIMS: Final = 128  # of many, these are recreated first, since one of them usually preempts
 
 
 def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline: Deadline = NEVER) -> str:
@@ -37,19 +39,18 @@ def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline:
     """
     snapshot, victims = preemptions.snapshot, set(preemptions.victims)
     # Only a victim that is recreated, and that outranks some remaining pod, can preempt.
-    remaining = (
-        pod
-        for pod in snapshot.pods
-        if (pod.spec.node_name or pod.key in preemptions.placed) and pod.key not in victims
-    )
-    lowest = min((pod.priority for pod in remaining if not pod.is_terminal), default=0)
-    outranking = [pod for pod in evicted if _may_preempt(snapshot, pod) and pod.priority > lowest]
+    lowest = None
+    for pod in snapshot.pods:
+        if (lowest is None or pod.priority < lowest) and not pod.is_terminal and pod.key not in victims:
+            lowest = pod.priority if pod.spec.node_name or pod.key in preemptions.placed else lowest
+    outranking = [pod for pod in evicted if _may_preempt(snapshot, pod) and pod.priority > (lowest or 0)]
     if not outranking:
         return ""
     from ...models.lifecycle.pod_removal import fate_of
 
     owners = Owners(snapshot)
     # The fate "again" means that the pod's controller recreates it.
+    outranking.sort(key=lambda pod: -pod.priority)
     keys = [pod.key for pod in outranking if fate_of(pod, owners) == "again"]
     if not keys:
         return ""
@@ -57,7 +58,8 @@ def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline:
     preemption = f"{len(keys)} of the victims outrank running pods, and may preempt them in turn"
     if deadline.remaining > _CASCADE_SECONDS_PER_POD * len(snapshot.pods):
         with suppress(OutOfTime), deadline.enforced():
-            preemption = _first_cascade(preemptions, keys, deadline.enforcing())
+            first = partial(_first_cascade, preemptions, listener=deadline.enforcing())
+            preemption = (len(keys) > 4 * _FIRST_VICTIMS and first(keys[:_FIRST_VICTIMS])) or first(keys)
     return preemption
 
 
@@ -81,8 +83,13 @@ def _first_cascade(preemptions: Preemptions, keys: Sequence[str], listener: Prog
     """Apply a plan, schedule the replacements of some victims, and describe the first that preempts."""
     from ...models.lifecycle.replacements import with_replacements
 
-    recreated = with_replacements(replace(preemptions.snapshot, limits=EvictionLimits()), keys)
-    cluster = build_cluster(recreated.snapshot, listener, like=preemptions.index)
+    recreated = with_replacements(preemptions.snapshot, keys)
+    snapshot = replace(recreated.snapshot, limits=EvictionLimits())
+    cluster = (
+        with_added_pods(preemptions.index, snapshot, listener)
+        if preemptions.index
+        else build_cluster(snapshot, listener)
+    )
     state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)
     outcome = preemptions.outcome_on(cluster)
     apply_moves(cluster, state, outcome.moves, outcome.allocations)

@@ -66,10 +66,8 @@ class Preemptions:
 
     def broken_gangs(self) -> tuple[BrokenGang, ...]:
         """Return the running gangs that end below their `minCount`."""
-        victims, pods = set(self.victims), self.snapshot.pods if self.victims else ()
-        if not any(
-            pod.key in victims and (pod.spec.scheduling_group or pod.spec.workload_ref) for pod in pods
-        ):
+        victims = self.snapshot.pods_named(self.victims)
+        if not any(pod.spec.scheduling_group or pod.spec.workload_ref for pod in victims):
             return ()
         outcome = self.outcome_on(self.cluster)
         return tuple(

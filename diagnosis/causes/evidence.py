@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ...models.conditions import open_gaps
@@ -96,7 +97,7 @@ def observations(snapshot: Snapshot, predicted: Mapping[str, str | None]) -> tup
 
     `predicted` has kube-scheduler's message for each pending pod, or None if the pod gets a node.
     """
-    pods = [pod for pod in snapshot.pods if pod.key in predicted and not is_made_up(pod)]
+    pods = [pod for pod in snapshot.pods_named(predicted) if not is_made_up(pod)]
     if not (pods := [pod for pod in pods if pod.metadata.uid or pod.status.conditions]):
         return ()
     reader = _Reader(snapshot)
@@ -139,27 +140,34 @@ class _Reader:
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
         self._is_partial = bool(open_gaps(snapshot, "nodes", "pods", "storage", "objects"))
-        self._has_system_pods = any(
-            pod.namespace.startswith(("kube-", "openshift-")) for pod in snapshot.pods
-        )
         self._overdue = OverdueClaims(snapshot)
         created = (node.metadata.creation_timestamp for node in snapshot.nodes)
         self._newest_node = max(filter(None, created), default=None)
         # Binding a pod gives it this condition, and each kubelet reports some. Statuses without them were
         # written by hand or generated, so that only a scheduler's own words are a record there.
-        if bound := [pod for pod in snapshot.pods if pod.spec.node_name]:
-            self._is_recorded = any(pod.condition("PodScheduled") for pod in bound)
+        if any(pod.spec.node_name for pod in snapshot.pods):
+            self._is_recorded = any(p.condition("PodScheduled") and p.spec.node_name for p in snapshot.pods)
         else:
             self._is_recorded = not snapshot.nodes or any(node.status.conditions for node in snapshot.nodes)
-        self._preempted: dict[tuple[str, str], list[str]] = defaultdict(list)
-        self._sick_schedulers: list[str] = []
-        for pod in snapshot.pods:
+
+    @cached_property
+    def _has_system_pods(self) -> bool:
+        return any(pod.namespace.startswith(("kube-", "openshift-")) for pod in self._snapshot.pods)
+
+    @cached_property
+    def _preempted(self) -> dict[tuple[str, str], list[str]]:
+        """The pods that the scheduler has preempted, by owner."""
+        preempted = defaultdict(list)
+        for pod in self._snapshot.pods:
             target = pod.condition("DisruptionTarget")
             if target and (target.status, target.reason) == ("True", "PreemptionByScheduler"):
-                self._preempted[owner_key(pod)].append(pod.key)
-            if pod.metadata.labels.get("component") == "kube-scheduler":
-                ready = pod.condition("Ready")
-                self._sick_schedulers += [] if ready and ready.status == "True" else [pod.key]
+                preempted[owner_key(pod)].append(pod.key)
+        return preempted
+
+    @cached_property
+    def _sick_schedulers(self) -> list[str]:
+        pods = (p for p in self._snapshot.pods if p.metadata.labels.get("component") == "kube-scheduler")
+        return [pod.key for pod in pods if not ((ready := pod.condition("Ready")) and ready.status == "True")]
 
     def of(self, pod: Pod, predicted: str | None) -> Iterator[Observation]:
         """Yield the observations of a pod, given its predicted message."""

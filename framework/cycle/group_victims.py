@@ -123,5 +123,5 @@ def _atomic_group(cluster: "Cluster", j: int) -> Group | None:
 @cached(Dependency.STRUCTURE)
 def _members(cluster: "Cluster") -> Ints:
     """Return all pods that belong to a group that is evicted as a whole."""
-    members = [i for i in range(len(cluster.pods)) if _atomic_group(cluster, i) is not None]
+    members = [p.index for p in cluster.pods_with_rare_fields if _atomic_group(cluster, p.index) is not None]
     return np.array(members, dtype=np.int64)

@@ -115,6 +115,11 @@ def invalidate(owner: CacheOwner, changed: Dependency) -> None:
             vars(owner).pop(name, None)
 
 
+def inherit(owner: CacheOwner, source: CacheOwner, *functions: Hashable) -> None:
+    """Share the values that some cached functions have for `source`, which must be valid for `owner` too."""
+    owner.caches.update((each, source.caches[each]) for each in functions if each in source.caches)
+
+
 def recently_used(cache: dict[Key, T], key: Key, make: Callable[[], T], max_size: int) -> T:
     """Return an entry, made if it is missing. A full cache drops its least recently used one."""
     # Removing and reinserting the entry keeps the dictionary in order of last use.

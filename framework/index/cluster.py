@@ -54,6 +54,7 @@ if TYPE_CHECKING:
         PodTopologySpreadArgs,
     )
     from ...models.kubernetes.node import Node
+    from .label_usage import LabelUsage
 
 T = TypeVar("T")
 
@@ -72,6 +73,7 @@ class Cluster:
     """A snapshot with numbered nodes and pods, both in input order.
 
     If `like` is the cluster of a similar snapshot, the pods that it has parsed are reused.
+    If the cluster is `beside` another, it starts from that one's namespaces and resources; see `prepend`.
 
     Attributes
     ----------
@@ -116,6 +118,7 @@ class Cluster:
     matchers : MatcherIndex
         Finds the count classes that match a selector. Pods of one count class have equal relevant
         labels, affinity terms and host ports.
+    label_usage : LabelUsage
     count_class_of : int64[P]
         The count class of each pod.
     count_class_representatives : list of int
@@ -127,17 +130,25 @@ class Cluster:
     unmerged_by : tuple of str
         The plugins for which replicas are in separate classes, because they declare no traits.
 
-    `matchers`, `count_class_of`, `count_class_representatives` and the numbers of classes in `pods` are there
-    once `framework.build` has classified the pods.
+    `matchers`, `label_usage`, `count_class_of`, `count_class_representatives` and the numbers of classes in
+    `pods` are there once `framework.build` has classified the pods.
     """
 
+    label_usage: "LabelUsage"
+    usage: NDArray[Any]
+    nonzero: NDArray[Any]
     matchers: MatcherIndex
     count_class_of: Ints
     count_class_representatives: list[int]
     unmerged_by: tuple[str, ...] = ()
 
     def __init__(
-        self, snapshot: Snapshot, watch: ProgressListener = ignore_progress, *, like: "Cluster | None" = None
+        self,
+        snapshot: Snapshot,
+        watch: ProgressListener = ignore_progress,
+        *,
+        like: "Cluster | None" = None,
+        beside: "Cluster | None" = None,
     ) -> None:
         self.snapshot = snapshot
         self.greedy_harm = snapshot.limits.greedy_harm
@@ -150,7 +161,9 @@ class Cluster:
         self.profiles = profiles_of(snapshot.configuration, self.release, self.gates, file=snapshot.name)
         if snapshot.quotas:
             self.profiles = {name: profile.with_quotas() for name, profile in self.profiles.items()}
-        self.namespaces = self._namespaces()
+        self.namespaces: dict[str, Mapping[str, str]] = self._namespaces() | (
+            beside.namespaces if beside else {}
+        )
         self._selectors = DefaultSelectors(snapshot)
         self.caches: dict[Hashable, Any] = {}
         before = like.parse_cache if like is not None and self._parses_equally(like) else None
@@ -158,10 +171,29 @@ class Cluster:
         self.first_replica: dict[int, int] = {}
         self.pods, requests = self._read_pods(watch)
         self.pod_index = {info.key: info.index for info in self.pods}
-        self.queried_pods = frozenset(self.pod_index[key] for key in snapshot.asked if key in self.pod_index)
-        self.protected_pods = frozenset(self.pod_index[key] for key in snapshot.kept if key in self.pod_index)
-        self._number_resources(requests)
+        self._number_resources(requests, beside.resources if beside else FIRST_RESOURCES)
         self._queue()
+
+    def prepend(self, other: "Cluster", snapshot: Snapshot) -> bool:
+        """Put the pods of the cluster `beside` this one first, unless they would be parsed differently here.
+
+        They are shared with `other`, and `snapshot` has the pods of both. Return whether this was possible.
+        """
+        if not (
+            self._parses_equally(other) and self.resources == other.resources and self.dtype is other.dtype
+        ):
+            return False
+        offset = len(other.pods)
+        for info in self.pods:
+            info.index += offset
+        self.snapshot = snapshot
+        self.pod_index = other.pod_index | {info.key: info.index for info in self.pods}
+        self.first_replica = {i + offset: first + offset for i, first in self.first_replica.items()}
+        self.pods = other.pods + self.pods
+        self.usage = np.concatenate([other.usage, self.usage])
+        self.nonzero = np.concatenate([other.nonzero, self.nonzero])
+        self._queue()
+        return True
 
     def _namespaces(self) -> dict[str, Mapping[str, str]]:
         # The API server labels every namespace with its name; one that a dump lacks has at least that label.
@@ -218,7 +250,8 @@ class Cluster:
                 self.first_replica[index] = first
                 info = parser.replicate(infos[first], source, index, node)
                 pod_requests = requests[first]
-                if _has_container_statuses(source) or not copyable[first]:
+                is_like_first = copyable[first] and (infos[first].initial_node >= 0) == (node >= 0)
+                if _has_container_statuses(source) or not is_like_first:
                     pod_requests = parse_cache.requests.of(source, on_node=node >= 0)
             else:
                 pod = without_gated_fields(source, self.gates)
@@ -232,9 +265,9 @@ class Cluster:
         parse_cache.store(sources, infos, requests)
         return tuple(infos), requests
 
-    def _number_resources(self, requests: list[Requests]) -> None:
+    def _number_resources(self, requests: list[Requests], first: Sequence[str]) -> None:
         """Number the resources, and convert the amounts of all pods and nodes to vectors and arrays."""
-        self.resources = self._resource_names(requests)
+        self.resources = self._resource_names(requests, first)
         self.resource_index = {name: r for r, name in enumerate(self.resources)}
         resources_changed = self.parse_cache.drop_stale_signatures(self.resources)
         if resources_changed:  # the signature numbers of reused pods are no longer valid
@@ -243,9 +276,9 @@ class Cluster:
         max_sum = self._fill_pod_amounts(requests)
         self._build_tables(max_sum)
 
-    def _resource_names(self, requests: list[Requests]) -> tuple[str, ...]:
-        """Return the resources that every cluster has, then those that pods or scoring strategies name."""
-        resources = dict.fromkeys(FIRST_RESOURCES)
+    def _resource_names(self, requests: list[Requests], first: Sequence[str]) -> tuple[str, ...]:
+        """Return the `first` resources, then those that pods or scoring strategies name."""
+        resources = dict.fromkeys(first)
         for pod_requests in {id(each): each for each in requests}.values():
             resources.update(dict.fromkeys(pod_requests.request))
             resources.update(dict.fromkeys(pod_requests.usage))
@@ -308,7 +341,10 @@ class Cluster:
         self.allowed_pods: Ints = np.array([node.get("pods", 0) for node in allocatable], dtype=np.int64)
 
     def _queue(self) -> None:
-        """Sort the pods into `pending`, `gated`, `untried` and `bound`."""
+        """Sort the pods into `pending`, `gated`, `untried` and `bound`, and find those that a query names."""
+        snapshot = self.snapshot
+        self.queried_pods = frozenset(self.pod_index[key] for key in snapshot.asked if key in self.pod_index)
+        self.protected_pods = frozenset(self.pod_index[key] for key in snapshot.kept if key in self.pod_index)
         pending: list[int] = []
         gated: list[int] = []
         untried: list[int] = []

@@ -5,6 +5,7 @@ reads that label.
 """
 
 from collections.abc import Hashable, Iterable, Mapping
+from copy import copy
 from typing import TYPE_CHECKING, cast
 
 from ...models.extensions import ACTIVE
@@ -16,7 +17,9 @@ from ..definitions.plugin_reads import has_unlisted_plugin
 if TYPE_CHECKING:
     from ...models.kubernetes.config import PodTopologySpreadArgs
     from ...models.kubernetes.pod import TopologySpreadConstraint
-    from .cluster import Cluster
+    from ...models.snapshot import Snapshot
+    from ..definitions.profile import Profile
+    from .podinfo import PodInfo
 
 
 class LabelUsage:
@@ -26,7 +29,9 @@ class LabelUsage:
     `reads_all` says whether there is one.
     """
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(
+        self, snapshot: "Snapshot", profiles: "Iterable[Profile]", pods: "Iterable[PodInfo]"
+    ) -> None:
         # Each entry starts with a namespace, or None for all namespaces, followed by a label key.
         # `In` and `NotIn` distinguish only the values that they list.
         self._listed_values: set[tuple[str | None, str, str]] = set()
@@ -35,19 +40,28 @@ class LabelUsage:
         # `Gt`, `Lt` and `matchLabelKeys` may distinguish every value of the key.
         self._any_value_keys: set[tuple[str | None, str]] = set()
         self.reads_all = bool(ACTIVE) or has_unlisted_plugin()
-        for budget in cluster.snapshot.pod_disruption_budgets:
+        for budget in snapshot.pod_disruption_budgets:
             if budget.spec.selector is not None:
                 self._add((budget.namespace,), budget.spec.selector.compiled)
-        for protected in cluster.snapshot.limits.never:
+        for protected in snapshot.limits.never:
             self._add(None, protected.compiled)
-        for profile in cluster.profiles.values():
+        for profile in profiles:
             args = cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
             self._add_spread(None, args.default_constraints)
+        self._add_pods(pods)
+
+    def covers(self, pods: "Iterable[PodInfo]") -> bool:
+        """Whether the selectors of further pods read no other labels."""
+        wider = copy(self)
+        vars(wider).update((name, copy(value)) for name, value in vars(self).items())
+        wider._add_pods(pods)  # noqa: SLF001
+        return vars(wider) == vars(self)
+
+    def _add_pods(self, pods: "Iterable[PodInfo]") -> None:
         # Replicas share these objects, so one pod of each workload is enough.
         distinct = {
             (p.namespace, id(p.terms), id(p.pod.spec.topology_spread_constraints), id(p.default_selector)): p
-            for p in cluster.pods
-            if p.index not in cluster.first_replica
+            for p in pods
         }
         for info in distinct.values():
             for term in info.terms.all_terms():

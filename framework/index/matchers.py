@@ -130,7 +130,7 @@ class _SummedWeights(Mapping[int, int]):
         return signed_sum(self._parts, lambda part: part.weights).nonzero()[0]
 
     def __iter__(self) -> Iterator[int]:
-        return iter(self._count_classes.tolist())
+        yield from self._count_classes.tolist()
 
     def __len__(self) -> int:
         return len(self._count_classes)

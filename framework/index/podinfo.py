@@ -60,6 +60,7 @@ class PodInfo:
         on other pods' constraints, so they are counted together.
     signature : int
         The number of all its other fields that a filter or score reads, such as requests and tolerations.
+        Kept only for reuse by a similar cluster, so -1 if it depends on volumes or claims, or is not needed.
     cls : int
         The *class*: equal for pods with equal `count_class` and `signature`. No filter or score can
         distinguish them, so results are cached by class.

@@ -17,12 +17,12 @@ class Replicas:
     """
 
     def __init__(self) -> None:
-        self._first: dict[tuple[int, int, bool], tuple[int, object]] = {}
+        self._first: dict[tuple[int, int], tuple[int, object]] = {}
 
     def first(self, pod: Pod, index: int) -> int:
-        """Return the index of an earlier replica that is likewise pending or bound, or else `index`."""
+        """Return the index of an earlier replica, or else `index`."""
         spec, metadata = pod.spec.__dict__, pod.metadata.__dict__
-        key = id(spec["containers"]), id(metadata["labels"] or None), not spec["node_name"]
+        key = id(spec["containers"]), id(metadata["labels"] or None)
         values = _METADATA(metadata), _SPEC(spec), len(spec["resource_claims"])
         entry = self._first.get(key)
         if entry is None or entry[1] != values:

@@ -8,6 +8,7 @@ Source: component-helpers storage/volume/pv_helpers.go (FindMatchingVolume).
 """
 
 from collections.abc import Hashable, Mapping
+from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -89,8 +90,6 @@ class UnboundVolumes:
         For each group, the nodes that can access its volumes.
     reserved : dict
         Claim's key to the volumes that are reserved for it (`claimRef`), in order of name.
-    rank : list of int
-        By volume: its place among all volumes by size, then name.
     """
 
     def __init__(self, cluster: "Cluster") -> None:
@@ -102,12 +101,6 @@ class UnboundVolumes:
         self._groups: dict[VolumeRequirements, Groups] = {}
         self._groups_by_node: list[list[int]] | None = None
         group_by_affinity: dict[Hashable, int] = {}
-        by_size = sorted(
-            range(len(self._storage.volumes)), key=lambda v: (capacity_of(self._storage.volumes[v]), v)
-        )
-        self.rank = [0] * len(by_size)
-        for place, v in enumerate(by_size):
-            self.rank[v] = place
         for v, volume in enumerate(self._storage.volumes):
             claim = volume.spec.claim_ref
             if claim is not None:
@@ -119,6 +112,13 @@ class UnboundVolumes:
                 if group == len(self.nodes_of_group):
                     self.nodes_of_group.append(self._storage.nodes_of(v))
                 self._free.setdefault(class_of_volume(volume), []).append((v, group))
+
+    @cached_property
+    def rank(self) -> dict[int, int]:
+        """The place of each volume of a group among all those, by size and then name."""
+        free = (v for volumes in self._free.values() for v, _ in volumes)
+        by_size = sorted(free, key=lambda v: (capacity_of(self._storage.volumes[v]), v))
+        return {v: place for place, v in enumerate(by_size)}
 
     def matching_volumes_by_group(self, requirements: VolumeRequirements) -> Groups:
         """Return the volumes that match some requirements, by group, smallest first."""

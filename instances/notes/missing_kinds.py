@@ -8,6 +8,7 @@ missing, an incomplete dump is more likely.
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
+from functools import cached_property
 from typing import Final
 
 from ...models.ecosystem.rules import selects_namespaces
@@ -21,6 +22,7 @@ from ...models.snapshot import Snapshot
 from ..dump import kubectl_resource_name
 
 _NOT_FOUND: Final = "each is treated as missing"
+_STORAGE_KINDS: Final = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
 
 OWNERS: Final = tuple(kind for kind, row in BUILT_IN_KINDS.items() if not row.revision_label)
 """Kinds of workloads that pods belong to."""
@@ -70,8 +72,9 @@ def _objects(snapshot: Snapshot, exempt: Collection[str]) -> Iterator[str]:
         ("Namespace", snapshot.namespaces, selects_namespaces, "no namespaceSelector matches"),
     )
     for kind, objects, concerns, consequence in rows:
-        if not objects and kind not in exempt and any(map(concerns, references.pods)):
-            yield _line(kind, sum(map(concerns, references.pods)), consequence)
+        pods = references.with_volumes if kind in _STORAGE_KINDS else references.with_others
+        if not objects and kind not in exempt and (n_pods := sum(map(concerns, pods))):
+            yield _line(kind, n_pods, consequence)
 
 
 def missing_owners(snapshot: Snapshot, exempt: Collection[str] = ()) -> list[str]:
@@ -108,14 +111,22 @@ class _PodReferences:
 
     Attributes
     ----------
-    pods : list of Pod
-        The snapshot's unfinished pods that may depend on any of those kinds.
+    with_volumes, with_others : list of Pod
+        The snapshot's unfinished pods that may depend on storage, and on any of the other kinds.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:
-        self.pods = [pod for pod in snapshot.pods if _has_references(pod) and not pod.is_terminal]
-        self._claims = {item.key: item for item in snapshot.persistent_volume_claims}
-        self._csi = {item.name for item in snapshot.persistent_volumes if item.spec.csi is not None}
+        self._snapshot = snapshot
+        self.with_volumes: list[Pod] = []
+        self.with_others: list[Pod] = []
+        for pod in snapshot.pods:
+            spec = pod.spec
+            if spec.volumes and _has_storage(pod) and not pod.is_terminal:
+                self.with_volumes.append(pod)
+            has_claims = spec.resource_claims or pod.status.resource_claim_statuses
+            in_group = spec.scheduling_group or spec.workload_ref
+            if (has_claims or in_group or spec.affinity) and not pod.is_terminal:
+                self.with_others.append(pod)
         self._device_claims = {item.key: item for item in snapshot.resource_claims}
         self._templates = {item.key: item.spec.spec for item in snapshot.resource_claim_templates}
         # A release without composite groups ignores parent references.
@@ -123,6 +134,14 @@ class _PodReferences:
         self._child_groups = {
             item.key for item in snapshot.pod_groups if served and item.spec.parent_composite_pod_group_name
         }
+
+    @cached_property
+    def _claims(self) -> dict[str, PersistentVolumeClaim]:
+        return {item.key: item for item in self._snapshot.persistent_volume_claims}
+
+    @cached_property
+    def _csi(self) -> set[str]:
+        return {item.name for item in self._snapshot.persistent_volumes if item.spec.csi is not None}
 
     def claims(self, pod: Pod) -> bool:
         """Whether a pod names a claim."""
@@ -189,13 +208,8 @@ class _PodReferences:
                 yield template
 
 
-def _has_references(pod: Pod) -> bool:
-    spec = pod.spec
-    has_claims = spec.resource_claims or pod.status.resource_claim_statuses
-    has_volumes = spec.volumes and any(
-        v.persistent_volume_claim or v.ephemeral or v.csi for v in spec.volumes
-    )
-    return bool(has_claims or has_volumes or spec.scheduling_group or spec.workload_ref or spec.affinity)
+def _has_storage(pod: Pod) -> bool:
+    return any(v.persistent_volume_claim or v.ephemeral or v.csi for v in pod.spec.volumes)
 
 
 def _in_group(pod: Pod) -> bool:

@@ -295,7 +295,10 @@ class Pod(KubeObject):
 
     def condition(self, kind: str) -> Condition | None:
         """Return the status condition of a type, or None."""
-        return next((item for item in self.status.conditions if item.type == kind), None)
+        for item in self.status.conditions:
+            if item.type == kind:
+                return item
+        return None
 
     @property
     def priority(self) -> int:

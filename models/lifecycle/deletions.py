@@ -171,8 +171,8 @@ def deleted_with_victims(snapshot: Snapshot, victims: Collection[str]) -> list[s
     """Return the other pods that controllers delete after the preemption of some pods, by key."""
     if not victims:
         return []
-    deleted = [pod for pod in snapshot.pods if pod.key in victims]
+    deleted = snapshot.pods_named(victims)
     namespaces = {pod.namespace for pod in deleted}
-    pods = (pod for pod in snapshot.pods if pod.namespace in namespaces)
+    pods = (pod for pod in snapshot.pods if pod.metadata.namespace in namespaces)
     effects = Deletions(Owners(snapshot), snapshot.custom_resources, pods).record(deleted, preemption=True)
     return sorted((effects.restarted | effects.ended).difference(victims))

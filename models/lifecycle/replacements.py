@@ -48,19 +48,18 @@ def with_replacements(
 
     `like` is the result for the same cluster with other nodes or pending pods. Its replacements are reused.
     """
-    selected = frozenset(pods)
-    used_keys = {pod.key for pod in snapshot.pods}
+    used_keys = set(snapshot.pod_positions)
     factory = PodFactory(snapshot)
     earlier = like.created if like and workloads_in(like.snapshot) == workloads_in(snapshot) else {}
     created: dict[str, tuple[Pod, Pod]] = {}
-    for pod in snapshot.pods:
-        if (key := pod.key) in selected:
-            pair = earlier.get(key)
-            if pair is None or pair[0] is not pod or pair[1].key in used_keys:
-                pair = pod, factory.renamed_replacement(pod, _unused_name(pod, used_keys))
-            _, new = created[key] = pair
-            used_keys.add(new.key)
-            factory.store(factory.with_claims(new, old=pod))
+    for pod in snapshot.pods_named(pods):
+        key = pod.key
+        pair = earlier.get(key)
+        if pair is None or pair[0] is not pod or pair[1].key in used_keys:
+            pair = pod, factory.renamed_replacement(pod, _unused_name(pod, used_keys))
+        _, new = created[key] = pair
+        used_keys.add(new.key)
+        factory.store(factory.with_claims(new, old=pod))
     real_names = {**snapshot.real_names, **{new.key: old.name for old, new in created.values()}}
     result = replace(factory.result(), real_names=real_names)
     return WithReplacements(result, {key: new.key for key, (_, new) in created.items()}, created)

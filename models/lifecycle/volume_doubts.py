@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ..kubernetes.pod import Pod
-    from ..kubernetes.storage import PersistentVolumeClaim
+    from ..kubernetes.storage import PersistentVolume, PersistentVolumeClaim
     from ..snapshot import Snapshot
 
 _HOSTNAME: Final = "kubernetes.io/hostname"
@@ -46,11 +46,11 @@ class VolumeDoubts:
                 f"{overdue.claims[0]}; pods that need a new volume from it wait until it answers"
             )
         for key in _claim_keys(pod):
-            if not (driver := self._drivers.get(key)):
+            if not (driver := self._driver_of(key)):
                 continue
             if self._installed is not None and driver not in self._installed:
                 yield f"no node runs the CSI driver {driver}; its volumes wait until it is installed"
-            if key in self._single_node_claims and not _stays_on_one_node(pod):
+            if self._is_multi_attached(key, driver) and not _stays_on_one_node(pod):
                 yield (
                     f"pods share the ReadWriteOnce claim {key}, and start only on the node that attaches it "
                     "(Multi-Attach); keep them on one node, give each its own claim, or use ReadWriteMany"
@@ -61,24 +61,27 @@ class VolumeDoubts:
         return OverdueClaims(self._snapshot)
 
     @cached_property
-    def _drivers(self) -> dict[str, str]:
-        """The CSI driver of each claim that is known to have one."""
-        snapshot = self._snapshot
-        volumes = {volume.name: volume.spec for volume in snapshot.persistent_volumes}
-        provisioners = {item.name: item.provisioner for item in snapshot.storage_classes}
-        default_class = default_storage_class(snapshot.storage_classes)
-        declared = {driver.name for driver in snapshot.csi_drivers}
+    def _claims(self) -> dict[str, PersistentVolumeClaim]:
+        return {claim.metadata.key: claim for claim in self._snapshot.persistent_volume_claims}
 
-        def driver_of(claim: PersistentVolumeClaim) -> str:
-            if claim.spec.volume_name:
-                volume = volumes.get(claim.spec.volume_name)
-                return volume.csi.driver if volume and volume.csi else ""
-            name = provisioners.get(class_of_claim(claim, default_class), "")
-            if name in PLUGINS:
-                return PLUGINS[name].driver
-            return name if name in declared or "csi" in name.split(".") else ""
+    @cached_property
+    def _volumes(self) -> dict[str, PersistentVolume]:
+        return {volume.metadata.name: volume for volume in self._snapshot.persistent_volumes}
 
-        return {claim.key: driver_of(claim) for claim in snapshot.persistent_volume_claims}
+    def _driver_of(self, key: str) -> str:
+        """Return the CSI driver of a claim; empty unless it is known to have one."""
+        if (claim := self._claims.get(key)) is None:
+            return ""
+        if claim.spec.volume_name:
+            volume = self._volumes.get(claim.spec.volume_name)
+            return volume.spec.csi.driver if volume and volume.spec.csi else ""
+        classes = self._snapshot.storage_classes
+        class_name = class_of_claim(claim, default_storage_class(classes))
+        name = next((item.provisioner for item in classes if item.name == class_name), "")
+        if name in PLUGINS:
+            return PLUGINS[name].driver
+        is_declared = any(driver.name == name for driver in self._snapshot.csi_drivers)
+        return name if is_declared or "csi" in name.split(".") else ""
 
     @cached_property
     def _installed(self) -> set[str] | None:
@@ -90,27 +93,28 @@ class VolumeDoubts:
         return new | {driver.name for item in csi_nodes for driver in item.spec.drivers}
 
     @cached_property
-    def _single_node_claims(self) -> set[str]:
-        """The claims that several pods use, although only one of several nodes can attach their volume."""
-        snapshot = self._snapshot
-        if len(snapshot.nodes) < 2:
-            return set()
-        attaches = dict.fromkeys(_DISK_DRIVERS, True)
-        attaches |= {driver.name: bool(driver.spec.attach_required) for driver in snapshot.csi_drivers}
-        modes = {volume.name: volume.spec.access_modes for volume in snapshot.persistent_volumes}
-        users = Counter(
-            key
-            for pod in snapshot.pods
+    def _n_users(self) -> Counter[tuple[str, str]]:
+        """The number of pods that use each claim, by its namespace and name."""
+        return Counter(
+            (pod.metadata.namespace, name)
+            for pod in self._snapshot.pods
             if pod.spec.volumes and not (pod.is_terminal or pod.metadata.deletion_timestamp)
-            for key in _claim_keys(pod)
+            for name in {
+                v.persistent_volume_claim.claim_name for v in pod.spec.volumes if v.persistent_volume_claim
+            }
         )
-        return {
-            claim.key
-            for claim in snapshot.persistent_volume_claims
-            if users[claim.key] > 1
-            and attaches.get(self._drivers[claim.key])
-            and set(modes.get(claim.spec.volume_name or "") or claim.spec.access_modes) == {"ReadWriteOnce"}
-        }
+
+    def _is_multi_attached(self, key: str, driver: str) -> bool:
+        """Whether several pods use a claim, although only one of several nodes can attach its volume."""
+        snapshot, claim = self._snapshot, self._claims[key]
+        declared = (item.spec.attach_required for item in snapshot.csi_drivers if item.name == driver)
+        volume = self._volumes.get(claim.spec.volume_name or "")
+        return bool(
+            len(snapshot.nodes) > 1
+            and next(declared, driver in _DISK_DRIVERS)
+            and set((volume and volume.spec.access_modes) or claim.spec.access_modes) == {"ReadWriteOnce"}
+            and self._n_users[claim.namespace, claim.name] > 1
+        )
 
 
 def _claim_keys(pod: Pod) -> list[str]:

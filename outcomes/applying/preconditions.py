@@ -57,7 +57,7 @@ def preconditions(
     """
     bindings = [step for step in steps if step.bind]
     placed, targets = {step.bind for step in bindings}, {step.node for step in bindings}
-    keys = {key for pod in snapshot.pods if pod.key in placed for key in _label_keys(pod.spec)}
+    keys = {key for pod in snapshot.pods_named(placed) for key in _label_keys(pod.spec)}
     keys.discard("kubernetes.io/hostname")  # unknown for a node that is yet to be bought
     described = targets.union(drained)
     uids = defaultdict(list)

@@ -6,14 +6,21 @@ from random import Random
 import numpy as np
 import pytest
 from support.applicable import require, retry_until_applicable
+from support.builders.core import cluster, node, pod
 from support.generators.devices import small_mixed
 from support.generators.why import round_with_queried_pod
 from support.runners.simulation import Run, bundled
 
+import kubestow as ks
 from kubestow.diagnosis.why.reasons import lifted, reasons_of
 from kubestow.diagnosis.why.subjects import find_subject
-from kubestow.framework.build import build_cluster
+from kubestow.framework.build import build_cluster, with_added_pods
+from kubestow.framework.cycle.cycle import apply, schedule_one
+from kubestow.framework.cycle.pdb_tracker import PdbTracker
+from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.index.podinfo import PodInfo
+from kubestow.framework.state.state import State
+from kubestow.models.lifecycle.replacements import with_replacements
 from kubestow.planners.simulate import round_planner
 from kubestow.planners.simulate.simulate import OptimalScheduler
 from kubestow.solver.api import solve_round
@@ -94,3 +101,38 @@ def test_derived_cluster_equals_fresh_in_each_simulation_round(name, monkeypatch
 def comparable_fields(info):
     """Return a pod's indexed fields, except the signature, whose number is specific to one cluster."""
     return {item.name: getattr(info, item.name) for item in fields(PodInfo) if item.name != "signature"}
+
+
+def cycles_of(index, keys):
+    state, pdb_tracker, results = State.initial(index), PdbTracker(index), []
+    for i in map(index.pod_index.get, keys):
+        cycle = schedule_one(framework_for(index, i), state, i, pdb_tracker)
+        results.append((cycle.node, cycle.victims, cycle.message(index.n_nodes)))
+        apply(state, cycle, pdb_tracker)
+    return results
+
+
+@pytest.mark.parametrize("shape", ["saas", "stateful", "ml"])
+def test_added_pods_are_scheduled_as_on_a_fresh_cluster(shape):
+    first = build_cluster(ks.generate("fleet", shape=shape).snapshot)
+    before = [comparable_fields(info) for info in first.pods]
+    added = with_replacements(first.snapshot, [first.pods[i].key for i in first.bound])
+    extended, fresh = with_added_pods(first, added.snapshot), build_cluster(added.snapshot)
+    assert extended.pods[0] is first.pods[0]
+    assert [comparable_fields(info) for info in first.pods] == before
+    assert (extended.pending, extended.pod_index) == (fresh.pending, fresh.pod_index)
+    assert cycles_of(extended, added.replacement.values()) == cycles_of(fresh, added.replacement.values())
+
+
+@pytest.mark.parametrize(
+    "added",
+    [pod("new").anti("hostname", {"app": "web"}), pod("new").req({"example.com/gpu": "1"})],
+    ids=["a new selector", "a new resource"],
+)
+def test_added_pod_that_reads_more_gets_a_new_index(added):
+    first = cluster(
+        node("a"), node("b"), pod("db").label(app="db").on("b"), pod("web").label(app="web").on("a")
+    )
+    snapshot = replace(first, pods=(*first.pods, *cluster(node("a"), added).pods))
+    extended = with_added_pods(build_cluster(first), snapshot)
+    assert cycles_of(extended, ["default/new"]) == cycles_of(build_cluster(snapshot), ["default/new"])

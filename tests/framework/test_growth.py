@@ -13,6 +13,7 @@ from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.state.state import State
+from kubestow.models.kubernetes.pod import Pod
 from kubestow.outcomes.measures.preferences import soft_points
 
 
@@ -58,6 +59,19 @@ def extended_resources_and_claims(size):
     return run
 
 
+def exclusive_tenants(size):
+    objects = []
+    for k in range(5 * size):  # few tenants are counted class by class
+        others = [{"key": "tenant", "operator": "NotIn", "values": [f"t{k}"]}]
+        term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchExpressions": others}}
+        affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+        metadata = {"name": f"p{k}", "labels": {"tenant": f"t{k}"}}
+        spec = {"containers": [{"name": "main"}], "affinity": affinity}
+        objects += node(f"n{k}"), Pod.model_validate({"metadata": metadata, "spec": spec})
+    cluster_index = build_cluster(cluster(objects))
+    return lambda: run_to_quiescence(cluster_index)
+
+
 def count_lines(run):
     """Return the number of lines that the framework executes."""
     lines = 0
@@ -84,6 +98,7 @@ def count_lines(run):
         preferred_anti_affinity,
         explained_affinity,
         extended_resources_and_claims,
+        exclusive_tenants,
     ],
 )
 def test_ten_times_the_input_takes_at_most_eleven_times_the_steps(make):

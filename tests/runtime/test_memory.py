@@ -7,7 +7,7 @@ import pytest
 
 import kubestow as ks
 from kubestow.api.monitoring import Monitor
-from kubestow.runtime.memory import bulk_allocation, collect_if_due, collection_paused
+from kubestow.runtime.memory import bulk_allocation, collect_if_due, collection_paused, reading_input
 from kubestow.solver.engines.engine import Processes
 from kubestow.solver.options import SolveOptions
 
@@ -111,3 +111,14 @@ def test_collection_waits_until_the_heap_has_grown_by_a_tenth(monkeypatch):
             collect_if_due()
             counts.append(len(collections))
     assert counts == [0, 1, 1, 2]
+
+
+@pytest.mark.parametrize("before", [None, 1000], ids=["first round", "later round"])
+def test_reading_an_input_makes_no_collection_due(monkeypatch, before):
+    with monkeypatch.context() as patch:
+        patch.setattr("kubestow.runtime.memory._blocks_after_collection", before)
+        patch.setattr(gc, "collect", pytest.fail)
+        patch.setattr("sys.getallocatedblocks", iter([1000, 5000, 5000]).__next__)
+        with reading_input():
+            assert not gc.isenabled()
+        collect_if_due()

@@ -50,7 +50,7 @@ def test_copied_replicas_equal_parsed_pods(first_status, monkeypatch):
                 }
                 raw.append({"apiVersion": "v1", "kind": "Pod", **parts, "status": status})
     snapshot, replicas = snapshot_of(raw), Replicas()
-    assert [replicas.first(pod, i) for i, pod in enumerate(snapshot.pods[:4])] == [0, 1, 0, 1]
+    assert [replicas.first(pod, i) for i, pod in enumerate(snapshot.pods[:4])] == [0, 0, 0, 0]
     copied = indexed(snapshot)
     monkeypatch.setattr(Replicas, "first", lambda self, pod, index: index)
     assert copied == indexed(snapshot)
