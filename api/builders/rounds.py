@@ -89,7 +89,7 @@ def manifest(snapshot: Snapshot) -> str:
         for name in (*FIELDS.values(), "custom_resources")
         for item in getattr(snapshot, name)
     ]
-    return yaml_text(*documents, *configuration_manifests(snapshot), default_flow_style=None, width=150)
+    return yaml_text(*documents, *configuration_manifests(snapshot), flow=True, width=150)
 
 
 def _flatten(objects: Iterable[Any]) -> Iterator[Any]:

@@ -86,6 +86,4 @@ def _with_progress(
 
 
 def _document(item: Mapping[str, Any]) -> bytes:
-    # The JSON round trip prevents YAML aliases for shared values.
-    unshared = orjson.loads(orjson.dumps(item))
-    return yaml_text(unshared, allow_unicode=True, explicit_start=True).encode()
+    return yaml_text(orjson.loads(orjson.dumps(item)), allow_unicode=True, explicit_start=True).encode()

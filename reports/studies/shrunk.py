@@ -77,5 +77,5 @@ def case_text(case: ShrunkCase, manifests: Sequence[Mapping[str, Any]], original
     if original.limits or original.weight_by:
         comments.append("Requires the same weights and limits on evictions as the original.")
     lines = "".join(f"# {''.join(c if c.isprintable() else ' ' for c in line)}\n" for line in comments)
-    unshared = orjson.loads(orjson.dumps(manifests))  # YAML would write shared values as aliases
-    return lines + yaml_text(*unshared, default_flow_style=None, width=110)
+    documents = orjson.loads(orjson.dumps(manifests))
+    return lines + yaml_text(*documents, flow=True, width=110)

@@ -1,12 +1,14 @@
 """YAML output reads back unchanged under kubectl's scalar rules."""
 
 import pytest
+import yaml
 from click.testing import CliRunner
 
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.instances.parsing.documents import single_document
 from kubestow.reports.files.document import as_yaml
+from kubestow.reports.files.yaml_text import yaml_text
 
 AMBIGUOUS = ["08", "1e3", "+1E3", "1.5e3", ".5e1", "0o17", "0X1F", "0b11", "1_0", "y", "N"]
 
@@ -35,3 +37,12 @@ def test_a_yaml_comparison_is_a_regression_baseline(tmp_path):
     file.write_text(CliRunner().invoke(main, [*command, "-o", "yaml"]).stdout)
     result = CliRunner().invoke(main, [*command, "--fail-on-regression", str(file)])
     assert result.exit_code == 0, result.output
+
+
+@pytest.mark.parametrize("flow", [False, True])
+def test_text_equals_that_of_pyyaml(flow):
+    scalars = [1, True, 1.0, None, "1", "", "null", "a: b", "two\nlines\n", "é", "long words " * 20]
+    documents = [{"list": scalars, "nested": [{"a": 0, 2: False}, {}, [], [[1]]]}, {"b": "c"}]
+    expected = yaml.safe_dump_all(documents, sort_keys=False, default_flow_style=None if flow else False)
+    assert yaml.safe_load(yaml_text(documents[0], flow=flow)) == documents[0]
+    assert yaml_text(*documents, flow=flow) == expected
