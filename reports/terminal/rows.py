@@ -1,13 +1,14 @@
 """Table rows, wrapped at word boundaries on a terminal and unwrapped in a pipe."""
 
 import os
-from collections.abc import Collection, Sequence
-from typing import Final, Literal
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final, Literal, cast
 
 from rich import box
 from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 from rich.measure import Measurement
 from rich.padding import Padding
+from rich.segment import Segment
 from rich.table import Table
 from rich.text import Text
 
@@ -23,6 +24,10 @@ ANY_WIDTH: Final = 100_000
 def wraps_rows(target: Console) -> bool:
     """Whether to wrap rows. Piped output keeps one line per row, for `grep` and `awk`."""
     return target.is_terminal or "COLUMNS" in os.environ
+
+
+def _fits(cell: RenderableType, width: int) -> bool:
+    return isinstance(cell, Text) and cell.plain.isprintable() and cell.cell_len <= width
 
 
 class Rows:
@@ -62,10 +67,29 @@ class Rows:
         for index, (heading, width) in enumerate(zip(self._columns, widths, strict=True)):
             justify: Literal["left", "right"] = "right" if index in self._right else "left"
             table.add_column(heading, justify=justify, width=width, overflow="fold", header_style="dim")
-        for row in self._rows:
+        # Rich's layout takes most of the time of a long report, and is needed only for cells that wrap.
+        is_plain = all(
+            _fits(cell, width) for row in self._rows for cell, width in zip(row, widths, strict=True)
+        )
+        for row in () if is_plain else self._rows:
             table.add_row(*row)
         full_width = options.update(width=_INDENT + sum(widths) + _GAP * (len(widths) - 1))
-        yield from target.render(Padding(table, (0, 0, 0, _INDENT)), full_width)
+        if table.show_header or table.rows:
+            yield from target.render(Padding(table, (0, 0, 0, _INDENT)), full_width)
+        for row in self._rows if is_plain else ():
+            yield from self._line(target, cast("Sequence[Text]", row), widths)
+
+    def _line(self, target: Console, row: Sequence[Text], widths: Sequence[int]) -> Iterator[Segment]:
+        """Render a row whose cells fit on one line."""
+        for index, (cell, width) in enumerate(zip(row, widths, strict=True)):
+            blanks = width - cell.cell_len
+            before = blanks if index in self._right else 0
+            yield Segment(" " * ((_GAP if index else _INDENT) + before))
+            yield from (
+                cell.render(target) if cell.spans else [Segment(cell.plain, target.get_style(cell.style))]
+            )
+            yield Segment(" " * (blanks - before))
+        yield Segment.line()
 
     def _records(self, target: Console, options: ConsoleOptions) -> RenderResult:
         """Render each row as a block, with a line for each cell."""
