@@ -1,7 +1,7 @@
 """`python -m benchmarks [NAME ...]`, from a checkout with the package installed.
 
-`python -m benchmarks gate --help` describes the regression gate, `steps --help` the cost of each step, and
-`enumerate --help` the search for false claims of the planners.
+`python -m benchmarks gate --help` describes the regression gate, `features --help` the cost of each command,
+and `enumerate --help` the search for false claims of the planners.
 """
 
 import argparse
@@ -11,10 +11,9 @@ from pathlib import Path
 
 from kubestow.solver.failures import STRICT_ENV_VAR
 
-from . import backlog, load_all, page, steps
+from . import backlog, features, load_all, page
 from .enumeration import command as enumeration
 from .gate import command as gate
-from .loading import compare_checkouts
 from .registry import BenchSpec, Row
 from .runner import run, stored_rows_in_order
 
@@ -24,18 +23,14 @@ def main() -> None:
         sys.exit(gate.main(sys.argv[2:]))
     if sys.argv[1:2] == ["enumerate"]:
         sys.exit(enumeration.main(sys.argv[2:]))
-    if sys.argv[1:2] == ["steps"]:
-        steps.main(sys.argv[2:])
+    if sys.argv[1:2] == ["features"]:
+        features.main(sys.argv[2:])
         return
     os.environ[STRICT_ENV_VAR] = "1"
     specs = load_all()
     options = _parse_arguments(specs)
     if options.against:
-        if options.names == ["backlog"]:
-            lines = backlog.compare_checkouts(options.against, options.nodes, quick=options.quick)
-        else:
-            lines = compare_checkouts(options.against, options.instance, quick=options.quick)
-        for line in lines:
+        for line in backlog.compare_checkouts(options.against, options.nodes, quick=options.quick):
             print(line, flush=True)
         return
     for name in options.names or specs:
@@ -52,17 +47,12 @@ def _parse_arguments(specs: dict[str, BenchSpec]) -> argparse.Namespace:
     parser.add_argument("--resume", action="store_true", help="reuse the rows measured at this commit")
     parser.add_argument("--kept", action="store_true", help="print the stored results without measuring")
     parser.add_argument("--list", action="store_true", help="list the benchmarks")
-    parser.add_argument(
-        "--against", type=Path, metavar="DIR", help="loading, backlog: compare with DIR/kubestow"
-    )
-    parser.add_argument("--instance", metavar="FILE", help="with --against: the large cluster")
+    parser.add_argument("--against", type=Path, metavar="DIR", help="backlog: compare with DIR/kubestow")
     parser.add_argument("--nodes", type=int, metavar="N", help="backlog, with --against: the size")
     options = parser.parse_args()
-    misplaced = {("loading",): options.nodes, ("backlog",): options.instance}.get(tuple(options.names), True)
-    if (options.against or options.instance or options.nodes) and (misplaced or not options.against):
+    if (options.against or options.nodes) and (options.names != ["backlog"] or not options.against):
         parser.error(
-            "to compare checkouts, write: loading --against DIR [--instance FILE], "
-            "or backlog --against DIR [--nodes N]"
+            "to compare checkouts, write: features --against DIR, or backlog --against DIR [--nodes N]"
         )
     if options.against and not (options.against / "kubestow" / "__init__.py").is_file():
         parser.error(f"--against: {options.against} has no checkout named kubestow; pass its parent")

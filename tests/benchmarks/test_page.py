@@ -2,6 +2,7 @@
 
 import importlib
 import itertools
+import math
 import os
 import re
 import subprocess
@@ -217,11 +218,21 @@ def test_gaps_row_compares_with_greedy_at_the_first_difference(benchmarks, insta
 
 
 @pytest.mark.slow
-def test_loading_comparison_runs_the_other_checkout(benchmarks, tmp_path):
+def test_features_are_timed_in_both_checkouts(benchmarks, tmp_path):
     package, log = tmp_path / "kubestow", tmp_path / "log"
     package.mkdir()
     (package / "__init__.py").touch()
     (package / "__main__.py").write_text(f"import sys; print(sys.argv[1], file=open({str(log)!r}, 'a'))")
-    lines = list(importlib.import_module("benchmarks.loading").compare_checkouts(tmp_path, None, quick=True))
-    assert log.read_text().split() == ["solve", "solve"]
-    assert [line.split(", ")[1].partition(":")[0] for line in lines] == ["wall s", "CPU s", "MiB"] * 2
+    rows = importlib.import_module("benchmarks.features").measure(["greedy"], None, tmp_path)
+    (_, command), (_, (missing_call, call)) = rows
+    assert log.read_text().split() == ["solve"]
+    assert command[1] > 0
+    assert call > 0
+    assert math.isnan(missing_call)
+
+
+@pytest.mark.slow
+def test_every_feature_runs_on_the_small_input(benchmarks):
+    features = importlib.import_module("benchmarks.features")
+    rows = dict(features.measure(list(features.FEATURES), None, None))
+    assert [label for label, (seconds,) in rows.items() if math.isnan(seconds)] == []
