@@ -35,6 +35,8 @@ from .index.label_usage import LabelUsage
 from .index.matchers import LabelClass, MatcherIndex
 from .index.podinfo import PodInfo
 from .index.signature import claims_as_written, common_signature, individual_signature
+from .volumes.attachments import attachments_of
+from .volumes.pod_volumes import VolumeUses, uses_of
 from .volumes.signature import VolumeSignatures
 from .volumes.storage import storage_of
 from .volumes.unbound_volumes import unbound_volumes_of
@@ -48,12 +50,13 @@ _PODS_PER_REPORT: Final = 1024
 # Placeholder for the claims of a pod that has any.
 _HAS_CLAIMS: Final = "some"
 
-# The fields of a snapshot that `Storage` reads.
+# The fields of a snapshot that `Storage` and `Attachments.limited_volumes` read.
 _STORAGE_FIELDS: Final = (
     "persistent_volume_claims",
     "persistent_volumes",
     "storage_classes",
     "csi_drivers",
+    "csi_nodes",
     "csi_storage_capacities",
 )
 
@@ -97,6 +100,8 @@ def with_added_pods(
         extended.label_usage = cluster.label_usage
         if all(getattr(snapshot, name) == getattr(cluster.snapshot, name) for name in _STORAGE_FIELDS):
             inherit(extended, cluster, storage_of, unbound_volumes_of)
+            attachments_of(extended).adopt(attachments_of(cluster))
+        extended.caches[uses_of] = VolumeUses(added, uses_of(cluster))
         count_classes = _CountClasses(extended)
         for info in (*(cluster.pods[i] for i in cluster.count_class_representatives), *added):
             count_classes.assign(info)  # in the same order as before, so the earlier numbers stay

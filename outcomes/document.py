@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 from ..framework.dra.index import claim_keys
 from ..framework.rules.composites import Composite
 from ..framework.rules.spread import fallen_back_constraints
-from ..framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes
+from ..framework.state.moves import Bind, Leave, Mark, bound_nodes
 from ..framework.state.state import State
 from ..models.conditions import conditions_of
 from ..models.draft_rules import ranking_conditions
+from ..models.kubernetes.base import copy_with
 from ..models.kubernetes.upstream_bugs import COUNTER_LEAK
 from ..models.other_systems import deciding_systems
 from ..models.plan import (
@@ -172,20 +173,19 @@ def _evictions(cluster: Cluster, outcome: Outcome, valuation: ObjectiveVector) -
 
 def steps_of(cluster: Cluster, outcome: Outcome) -> tuple[Step, ...]:
     """Return the moves of an outcome as the steps of a plan."""
-    return tuple(_step(cluster, move) for move in outcome.moves)
-
-
-def _step(cluster: Cluster, move: Move) -> Step:
-    pods = cluster.pods
-    match move:
-        case Bind(pod, node):
-            return Step(bind=pods[pod].key, node=cluster.node_names[node])
-        case Mark(pod):
-            return Step(mark=pods[pod].key)
-        case Leave(pod):
-            return Step(leave=pods[pod].key)
-        case Deallocate(claim):
-            return Step(deallocate=claim_keys(cluster)[claim])
+    # Copying a step takes a fraction of the time and memory of validating a new one.
+    binding, marking, leaving = Step(bind="pod", node="node"), Step(mark="pod"), Step(leave="pod")
+    pods, steps = cluster.pods, []
+    for move in outcome.moves:
+        if isinstance(move, Bind):
+            steps.append(copy_with(binding, bind=pods[move.pod].key, node=cluster.node_names[move.node]))
+        elif isinstance(move, Mark):
+            steps.append(copy_with(marking, mark=pods[move.pod].key))
+        elif isinstance(move, Leave):
+            steps.append(copy_with(leaving, leave=pods[move.pod].key))
+        else:
+            steps.append(Step(deallocate=claim_keys(cluster)[move.claim]))
+    return tuple(steps)
 
 
 def _unschedulable(

@@ -15,6 +15,7 @@ from ..framework.state.moves import Bind, Deallocate, Leave, Mark, bound_nodes
 from ..framework.volumes.pod_volumes import uses_of
 from ..framework.volumes.storage import storage_of
 from ..models.kubernetes.annotations import NEEDS_ADMISSION
+from ..models.kubernetes.base import copy_with
 from ..models.plan import in_request_order
 from ..models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod, TouchedVolumeClaim
 from .apply import generated_claim_key
@@ -78,10 +79,15 @@ def _objects(
     steps_as_sent = in_request_order(steps, violating)
     pdbs_by_victim, refused = _eviction_verdicts(cluster, steps_as_sent)
     pods = []
+    # Copying an entry takes a fraction of the time and memory of validating a new one.
+    blank = TouchedPod(
+        pod="", uid="", budgets=(), refused=False, needs_admission=False, reservations=(), volume_claims=()
+    )
     for i in dict.fromkeys(m.pod for m in moves if not isinstance(m, Deallocate)):
         info = cluster.pods[i]
         pods.append(
-            TouchedPod(
+            copy_with(
+                blank,
                 pod=info.key,
                 uid=info.pod.metadata.uid,
                 budgets=pdbs_by_victim.get(i, ()),

@@ -43,6 +43,8 @@ def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline:
     for pod in snapshot.pods:
         if (lowest is None or pod.priority < lowest) and not pod.is_terminal and pod.key not in victims:
             lowest = pod.priority if pod.spec.node_name or pod.key in preemptions.placed else lowest
+            if preemptions.index and lowest == preemptions.index.lowest_priority:
+                break
     outranking = [pod for pod in evicted if _may_preempt(snapshot, pod) and pod.priority > (lowest or 0)]
     if not outranking:
         return ""

@@ -65,6 +65,8 @@ _PARSE_INPUTS: Final = ("feature_gates", "kube_version", "configuration")
 # Scores multiply an amount by 100; sums and products of amounts below this stay inside 64 bits.
 _EXACT_IN_64_BITS: Final = 2**55
 
+_NO_CRITERIA: Final[frozenset[str]] = frozenset()
+
 # The number of pods between two progress reports.
 _PODS_PER_REPORT: Final = 1024
 
@@ -135,6 +137,11 @@ class Cluster:
     """
 
     label_usage: "LabelUsage"
+    bound: tuple[int, ...]
+    pending: tuple[int, ...]
+    round_pods: tuple[int, ...]
+    queried_pods: frozenset[int]
+    protected_pods: frozenset[int]
     usage: NDArray[Any]
     nonzero: NDArray[Any]
     matchers: MatcherIndex
@@ -177,7 +184,8 @@ class Cluster:
     def prepend(self, other: "Cluster", snapshot: Snapshot) -> bool:
         """Put the pods of the cluster `beside` this one first, unless they would be parsed differently here.
 
-        They are shared with `other`, and `snapshot` has the pods of both. Return whether this was possible.
+        They are shared with `other`, and precede this cluster's in the queue, which must all be pending.
+        `snapshot` has the pods of both. Return whether this was possible.
         """
         if not (
             self._parses_equally(other) and self.resources == other.resources and self.dtype is other.dtype
@@ -192,7 +200,12 @@ class Cluster:
         self.pods = other.pods + self.pods
         self.usage = np.concatenate([other.usage, self.usage])
         self.nonzero = np.concatenate([other.nonzero, self.nonzero])
-        self._queue()
+        self.bound = other.bound
+        for name in ("round_pods", "gated", "untried"):
+            setattr(self, name, (*getattr(other, name), *(i + offset for i in getattr(self, name))))
+        self.pending = self.round_pods
+        self.queried_pods = other.queried_pods.union(i + offset for i in self.queried_pods)
+        self.protected_pods = other.protected_pods.union(i + offset for i in self.protected_pods)
         return True
 
     def _namespaces(self) -> dict[str, Mapping[str, str]]:
@@ -574,9 +587,8 @@ class _PodParser:
 
     def _fallback_criteria(self, pod: Pod) -> frozenset[str]:
         """Return the `fallbackCriteria` of the pod's spread constraints (KEP-3990) that hold now."""
-        if not self._has_fallback:
-            return frozenset()
-        return criteria_held(pod, self._spread_args.get(pod.spec.scheduler_name), self._now)
+        args = self._spread_args.get(pod.spec.scheduler_name)
+        return (self._has_fallback and criteria_held(pod, args, self._now)) or _NO_CRITERIA
 
 
 @cached(Dependency.STRUCTURE)

@@ -119,6 +119,10 @@ class Attachments:
         self._limited_by_pod: dict[int, tuple[Attached, ...]] = {}
         self._split_by_pod: dict[int, PodAttachments] = {}
 
+    def adopt(self, other: "Attachments") -> None:
+        """Reuse what is known of the pods of a cluster with the same storage, whose pods come first here."""
+        self._limited_by_pod.update(other._limited_by_pod)  # noqa: SLF001
+
     def _read_limits(self) -> dict[str, Ints]:
         """Return the limits of each driver for which some CSINode states one."""
         limits: dict[str, Ints] = {}

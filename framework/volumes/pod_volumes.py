@@ -59,7 +59,7 @@ NOTHING: Final = PodVolumes()
 
 
 class VolumeUses:
-    """The volumes of every pod that has any.
+    """The volumes of every pod that has any: of `infos`, and of those in `earlier`.
 
     Attributes
     ----------
@@ -69,9 +69,10 @@ class VolumeUses:
         Claim's key to the pods that use it, each once.
     """
 
-    def __init__(self, infos: "Iterable[PodInfo]") -> None:
-        self.pods: dict[int, PodVolumes] = {}
-        self.users: dict[str, list[int]] = {}
+    def __init__(self, infos: "Iterable[PodInfo]", earlier: "VolumeUses | None" = None) -> None:
+        self.pods: dict[int, PodVolumes] = dict(earlier.pods) if earlier else {}
+        self.users: dict[str, tuple[int, ...]] = dict(earlier.users) if earlier else {}
+        users: dict[str, list[int]] = {}
         for info in infos:
             if not info.pod.spec.volumes:
                 continue
@@ -79,7 +80,8 @@ class VolumeUses:
             if volumes != NOTHING:
                 self.pods[info.index] = volumes
                 for key in dict.fromkeys(use.key for use in volumes.claims):
-                    self.users.setdefault(key, []).append(info.index)
+                    users.setdefault(key, []).append(info.index)
+        self.users.update((key, (*self.users.get(key, ()), *pods)) for key, pods in users.items())
 
     def of(self, i: int) -> PodVolumes:
         """Return the volumes of pod i."""

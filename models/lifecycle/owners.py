@@ -186,8 +186,7 @@ class Owners:
 
     def of(self, item: KubeObject) -> PodOwner | None:
         """Return an object's controller, if known; a Deployment substitutes for a missing ReplicaSet."""
-        reference = item.metadata.controller
-        if reference is None:
+        if not self.workloads or (reference := item.metadata.controller) is None:
             return None
         key = f"{item.namespace}/{reference.name}"
         owner = self.workloads.get((reference.kind, key))

@@ -120,7 +120,7 @@ def test_added_pods_are_scheduled_as_on_a_fresh_cluster(shape):
     extended, fresh = with_added_pods(first, added.snapshot), build_cluster(added.snapshot)
     assert extended.pods[0] is first.pods[0]
     assert [comparable_fields(info) for info in first.pods] == before
-    assert (extended.pending, extended.pod_index) == (fresh.pending, fresh.pod_index)
+    assert (sorted(extended.pending), extended.pod_index) == (sorted(fresh.pending), fresh.pod_index)
     assert cycles_of(extended, added.replacement.values()) == cycles_of(fresh, added.replacement.values())
 
 
