@@ -154,8 +154,8 @@ class LossToGreedy(PlanModel):
 class AgainstGreedy(PlanModel):
     """The numbers of rounds in which a user's scheduler is better than, equal to and worse than greedy.
 
-    Rounds that failed or were skipped are `not_compared`. `worse_in_suite_tiers` counts the equal rounds that
-    lose in exposure, victims or preferences.
+    Rounds that failed, were skipped, or were won by evictions that no plan may make are `not_compared`.
+    `worse_in_suite_tiers` counts the equal rounds that lose in exposure, victims or preferences.
     """
 
     scheduler: str

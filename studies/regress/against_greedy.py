@@ -36,7 +36,10 @@ def against_greedy(solved: SolvedSuite, scheduler: str) -> AgainstGreedy:
         if not (own.admissible or own.counts_as_greedy or (difference and difference.is_worse)):
             # Pods that are placed by evictions which no plan may make are no gain.
             victims = _difference(round_, own, greedy, [ALL_VICTIMS])
-            difference = victims if victims and victims.is_worse else difference
+            if victims and victims.is_worse:
+                difference = victims
+            elif difference:
+                continue  # it is not compared
         if difference is None:
             n_equal += 1
             secondary = _difference(round_, own, greedy, SUITE_TIERS)

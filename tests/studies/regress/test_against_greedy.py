@@ -114,3 +114,20 @@ def test_options_override_only_their_own_settings():
     assert (suite.time_limit, suite.work_limit, suite.seed) == (2, None, 3)
     assert suite.instances[0].gates_off == ("GangScheduling", "GenericWorkload")
     assert "set them there" in regress("run", ".", "--update", "--kube-version=1.34", code=2)
+
+
+def test_gain_by_an_eviction_that_no_plan_may_make_is_no_win():
+    """Greedy evicts `spare`. The scheduler evicts a pod of higher priority instead, and so also places `wide`."""
+    write_round(
+        cluster=ks.cluster(
+            ks.node("a", cpu="4"),
+            ks.node("b", cpu="1"),
+            ks.pod("bare").req(cpu="4").priority(20).on("a"),
+            ks.pod("spare").req(cpu="1").owned().on("b"),
+            ks.pod("small").req(cpu="1").priority(9),
+            ks.pod("wide").req(cpu="3").priority(9),
+        )
+    )
+    place("bare, small,a wide,a")
+    [standing] = json.loads(regress("init", "s", "c.yaml", SCHEDULER, "-o", "json"))["againstGreedy"]
+    assert (standing["better"], standing["notCompared"]) == (0, 1)
