@@ -25,15 +25,21 @@ from ...runtime.work import STEP, charge
 from ..arrays.model import Assignment
 from ..kernel import search
 from ..kernel.search_state import (
+    AFFINITY,
     ANY_CARDS,
+    EXCESS,
+    GANG_KEY,
     HARD,
     KEEPS_LOWER_TIERS,
     N_CHANGES,
     N_OVERLOADED,
+    NO_KEY,
     NONE,
+    RULE,
     STEPS,
     TARGET_CARDS,
     TARGET_NODE,
+    TIER,
     TOTAL_OVERLOAD,
 )
 from .state import copy_state
@@ -54,6 +60,12 @@ _FIRST_PATIENCE: Final = 16
 _QUICK_PATIENCE: Final = 64
 _MATCHING_PATIENCE: Final = 2_048
 _MAX_PATIENCE: Final = 8_192
+# The usual steps of chains per step of insertion, and the same if gangs choose a domain, since only chains
+# move those. The ratio stays above the usual one divided by the range, and below the maximum.
+_CHAIN_RATIO: Final = 0.6
+_CHAIN_RATIO_FOR_GANGS: Final = 3.0
+_CHAIN_RANGE: Final = 5
+_MAX_CHAIN_RATIO: Final = 8.0
 # The steps of one call of the kernel. The deadline is checked only between calls.
 _BATCH: Final = 8_000
 # The items of one call of the task `FILL`, which has no limit on steps.
@@ -164,27 +176,42 @@ class TierItems:
 class _Effort:
     """How hard a tier is searched now.
 
-    `chain_ratio` is the steps of ejection chains per step of insertion. `plateau` holds the costs and the
-    assignment at which the last search ended; the next one resumes there if the costs are still the best.
+    `chain_ratio` is the steps of ejection chains per step of insertion, and tends to the `usual_ratio`.
+    `plateau` holds the costs and the assignment at which the last search ended; the next one resumes there if
+    the costs are still the best.
     """
 
-    patience: int = _FIRST_PATIENCE
+    usual_ratio: float
     chain_ratio: float = 0.5
+    patience: int = _FIRST_PATIENCE
+    fruitless_passes: int = 0
     plateau: tuple[tuple[int, ...], Assignment] | None = None
 
     def favour_better_operator(self, insertion_gain: int, chain_gain: int) -> None:
         """Double the chains' steps if they gained more per step than insertions, and else halve them."""
-        chains_did_better = chain_gain > self.chain_ratio * insertion_gain
-        self.chain_ratio = min(max(self.chain_ratio * (2 if chains_did_better else 0.5), 0.1), 8.0)
+        factor = 2 if chain_gain > self.chain_ratio * insertion_gain else 0.5
+        self.chain_ratio = min(
+            max(factor * self.chain_ratio, self.usual_ratio / _CHAIN_RANGE), _MAX_CHAIN_RATIO
+        )
 
-    def escalate(self, max_patience: int) -> bool:
-        """Double the patience after a fruitless pass. Beyond the maximum, start over and return False."""
-        self.chain_ratio **= 0.8  # towards equal shares
-        self.patience *= 2
-        if self.patience > max_patience:
-            self.patience = _QUICK_PATIENCE
-            return False
+    def escalate(self, *, quick: bool) -> bool:
+        """Choose the patience after a fruitless pass; return False once a `quick` search has run out of it.
+
+        A full search follows Luby's sequence, which gives each patience about the same time.
+        """
+        self.chain_ratio = self.usual_ratio * (self.chain_ratio / self.usual_ratio) ** 0.8
+        self.fruitless_passes += 1
+        if quick:
+            self.patience *= 2
+            return self.patience <= _QUICK_PATIENCE
+        self.patience = min(_QUICK_PATIENCE * _luby(self.fruitless_passes), _MAX_PATIENCE)
         return True
+
+
+def _luby(position: int) -> int:
+    """Return a term of the sequence 1, 1, 2, 1, 1, 2, 4, 1, ..., counted from 1 (Luby et al., 1993)."""
+    power = 1 << (position.bit_length() - 1)
+    return power if position == 2 * power - 1 else _luby(position - power + 1)
 
 
 class Walk:
@@ -213,7 +240,9 @@ class Walk:
         self._footprint = np.zeros(len(empty.size))  # by class, on its cheapest node
         self._all = np.arange(len(empty.node))
         self._last_tier = len(empty.cost) - 1
-        self._efforts = [_Effort() for _ in empty.cost]
+        has_domains = (empty.gangs[:-1, GANG_KEY] != NO_KEY).any()
+        self._chain_ratio = _CHAIN_RATIO_FOR_GANGS if has_domains else _CHAIN_RATIO
+        self._efforts = [_Effort(self._chain_ratio) for _ in empty.cost]
 
     @property
     def moves(self) -> int:
@@ -224,7 +253,7 @@ class Walk:
         """Forbid moving some items; they keep the nodes of each starting assignment."""
         if not np.array_equal(self.state.movable, ~pinned):
             self.state.movable[:] = ~pinned
-            self._efforts = [_Effort() for _ in self.state.cost]
+            self._efforts = [_Effort(self._chain_ratio) for _ in self.state.cost]
 
     def load(self, assignment: Assignment) -> Solution | None:
         """Return the solution of an assignment, or None if it breaks a constraint of the array model."""
@@ -323,9 +352,26 @@ class Walk:
         s = self.state
         for task in (search.UNDO_INVALID, search.UNDO_OVERLOADING):
             self._repeat(task, items)
+            self._drop_unmet_affinities()
             if s.n_exceeded.any() and not s.cost[HARD]:
                 self._run(search.REPAIR, _NO_ITEMS, patience=_MATCHING_PATIENCE)
         return not (s.cost[HARD] or s.n_exceeded.any())
+
+    def _drop_unmet_affinities(self) -> None:
+        """Take out the new pods whose affinity does not hold.
+
+        Undoing them one by one would miss several in one domain, since they make only one breach.
+        """
+        s = self.state
+        rules, tiers, excess = s.counters[:, [RULE, TIER, EXCESS]].T
+        for counter in np.flatnonzero((rules == AFFINITY) & (tiers == HARD) & (excess > 0)).tolist():
+            items = np.array(s.counter_items.at(counter), dtype=np.int64)
+            items = items[s.movable[items] & (s.initial_node[items] == NONE) & (s.leaf[items] == NONE)]
+            before = Assignment(s.node.copy(), s.cards.copy())
+            s.target[items] = NONE, ANY_CARDS
+            self._run(search.ASSIGN, items)
+            self._set_targets(before)
+            self._repeat(search.FOLLOW_TARGETS, items)
 
     def _clear(self, hint: Assignment, tier: int) -> None:
         """Start from the running pods and the pinned items of a hint, with the items below a tier parked."""
@@ -386,7 +432,7 @@ class Walk:
         """Search a tier with the lower tiers' items on their nodes. Only a move that gains may eject them."""
         self._assign(start.assignment)
         self.state.scalars[KEEPS_LOWER_TIERS] = 1
-        self._search(tier, deadline.fraction(_TIER_SHARE), _Effort(), quick=False)
+        self._search(tier, deadline.fraction(_TIER_SHARE), _Effort(self._chain_ratio), quick=False)
         result = self._rebuild(tier, self._solution().assignment, deadline)
         self.state.scalars[KEEPS_LOWER_TIERS] = 0
         return result
@@ -454,7 +500,9 @@ class Walk:
             self._fill(tier, entering, deadline)
             if s.cost[tier] > self._lower_bound(self._costs()[: tier - 1]):
                 before = self._solution()
-                self._search(tier, deadline.fraction(_LOWER_TIER_SHARE), _Effort(), quick=True)
+                self._search(
+                    tier, deadline.fraction(_LOWER_TIER_SHARE), _Effort(self._chain_ratio), quick=True
+                )
                 # Undo a search without a gain. It has only moved away from the hint, which suits the lower
                 # tiers.
                 if self._costs()[:tier] == before.costs[:tier]:
@@ -497,7 +545,7 @@ class Walk:
         return bool(self.state.cost[tier] <= self.state.lower_bound[tier]) or deadline.expired
 
     def _search(self, tier: int, deadline: Deadline, effort: _Effort, *, quick: bool) -> None:
-        """Alternate passes of insertions and of chains, doubling the patience after passes without a gain.
+        """Alternate passes of insertions and of chains, changing the patience after passes without a gain.
 
         A `quick` search ends at `_QUICK_PATIENCE`. Otherwise it goes on until the deadline or the bound.
         """
@@ -520,10 +568,8 @@ class Walk:
                     insertion_gain=before[-1] - cost_after_insertions,
                     chain_gain=cost_after_insertions - after[-1],
                 )
-            elif not (replaced or deadline.expired):
-                has_patience_left = effort.escalate(_QUICK_PATIENCE if quick else _MAX_PATIENCE)
-                if quick and not has_patience_left:
-                    return
+            elif not (replaced or deadline.expired or effort.escalate(quick=quick)):
+                return
 
     def _run_chains(self, tier: int, candidates: Ints, steps: int, deadline: Deadline) -> None:
         """Run ejection chains from the absent candidates for about `steps` steps."""

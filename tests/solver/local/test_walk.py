@@ -10,6 +10,7 @@ from kubestow.outcomes.outcome import Outcome
 from kubestow.runtime.deadline import NEVER, Deadline
 from kubestow.runtime.work import metering
 from kubestow.solver.arrays.decoding import assignment_of
+from kubestow.solver.local.walk import _luby
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.array_search import new_local_search
 
@@ -49,3 +50,22 @@ def test_moves_aim_at_nodes_whose_free_capacity_has_a_price(walk_and_start):
     walk, start = walk_and_start
     walk.improve_in_place(start, 1, Deadline.after(0.05))
     assert set(walk.state.wasteful_nodes) == {N_NODES - 1}
+
+
+def test_patience_follows_lubys_sequence():
+    assert [_luby(position) for position in range(1, 16)] == [1, 1, 2, 1, 1, 2, 4, 1, 1, 2, 1, 1, 2, 4, 8]
+
+
+def test_hint_that_puts_several_pods_on_a_node_without_their_affinity_is_repaired():
+    index = build_cluster(
+        cluster(
+            [node(name, cpu="4") for name in "ab"],
+            pod("cache").label(app="cache").req(cpu="1"),
+            [pod(f"web-{k}").req(cpu="1").affinity("hostname", {"app": "cache"}) for k in range(2)],
+        )
+    )
+    placed = {number: int("web" in key) for key, number in index.pod_index.items()}
+    with metering():
+        search = new_local_search(build_problem(index), SolveOptions(), NEVER)
+        assert search.adopt(assignment_of(search.model, Outcome(placed=placed)), (0,), Deadline.after(0.05))
+    assert len(set(search.best.assignment.nodes)) == 1
