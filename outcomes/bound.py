@@ -27,7 +27,6 @@ class Source(StrEnum):
     INTEGER_FORM = "the integer program"
     CP_SAT = "CP-SAT"
     LP_RELAXATION = "the LP relaxation"
-    MISSING_PODS = "the relaxation around the missing pods"
     GROUP_DOMAINS = "group domains"
     COMPONENTS = "the sum over components"
     UNMATCHED_OUTCOME = "an outcome of greedy that no plan matches"

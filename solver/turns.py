@@ -1,35 +1,41 @@
-"""The rules by which the search scheduler shares time among pairs of a method and an open tier.
+"""The rules by which the search scheduler shares time among the open tiers, and among the methods on each.
 
-A tier is *open* until its value meets its bound, and a *turn* is one run of a method on a tier. The search
-works on one tier at a time, its `Focus`.
+A tier is *open* until its value meets its bound, and a *turn* is one run of a method on a tier. The `Focus`
+chooses the tier, and the methods' `Account`s choose the method.
 
-A pair's *budget*, the seconds of its next turn, doubles with each of its turns. Its *debt* is the time that
-it will have had after that turn, divided by its weight. The pair with the least debt gets the next turn, so
-time is shared in proportion to the weights. A turn without a gain halves the pair's weight, and a change in
+A method's *budget* is the seconds of its next turn. Its *debt* is the time that it will have had after that
+turn, divided by its weight. The method with the least debt gets the next turn, so time is shared in
+proportion to the weights. While a method lowers the tier's cost, its weight is multiplied and its budget
+stays. Otherwise the budget doubles. A turn without a better plan or bound halves the weight, and a change in
 the costs of the higher tiers restores it.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
 # A tier is nearly closed if its gap is at most one unit, or this share of its value.
 _NEARLY_CLOSED_GAP: Final = 0.02
 
-# The share of the remaining time for which a tier may keep the focus, and the same below a wide gap.
-_FOCUS_SHARE: Final = 0.55
-_SHARE_BELOW_WIDE_GAP: Final = 0.14
-# A nearly closed tier gets at most this multiple of an equal share with the wide gaps below it.
-_NEARLY_CLOSED_TURNS: Final = 1.2
-# The share of that time without a gain after which it loses the focus, and the same if it is nearly closed.
-_PATIENCE: Final = 0.65
-_PATIENCE_IF_NEARLY_CLOSED: Final = 0.22
-# It first gets this many turns, so that several methods can try.
-MIN_TURNS: Final = 3
+# The worth of a gain in an open tier relative to one in the open tier above it, and the same at the end.
+_WORTH_BELOW: Final = 0.4
+_ENDING_WORTH_BELOW: Final = 0.85
+# The factor on the worth of a tier with a wide gap, whose gains are larger and more likely.
+_WIDE_GAP_WORTH: Final = 8
+# The chance of another gain falls with this power of the share of its time for which a tier has gained.
+_STALL_EXPONENT: Final = 2
+# The least share of the work on a tier that outlasts a gain above it.
+_LASTING_SHARE: Final = 0.1
+
+# What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
+# factor.
+_BOOST: Final = 4
+_MAX_BOOST: Final = 32
 
 # How often turns without a gain may halve a pair's weight, and the weight that is left for the tiers below.
 _MAX_HALVINGS: Final = 6
@@ -57,6 +63,9 @@ class Account:
         The number of turns since the last gain, up to `_MAX_HALVINGS`.
     turns, gains : int
         The number of all turns, and of those with a gain.
+    gain_rate : float
+        By how much its last turn has lowered the tier's cost, per second. One turn without a gain only halves
+        it.
     finished_at_costs : tuple of int or None
         The costs, down to that tier, at which the method reported that it can gain no more.
     """
@@ -67,6 +76,7 @@ class Account:
     weight_halvings: int = 0
     turns: int = 0
     gains: int = 0
+    gain_rate: float = 0.0
     finished_at_costs: tuple[int, ...] | None = None
 
     def reset_if_costs_changed(self, costs_above: tuple[int, ...]) -> None:
@@ -79,20 +89,24 @@ class Account:
             self.costs_above = costs_above
             self.spent /= 2
             self.budget_multiplier = max(self.budget_multiplier / 2, 1)
-            self.weight_halvings = 0
+            self.weight_halvings, self.gain_rate = 0, 0.0
 
     def debt(self, first_budget: float, weight: float) -> float:
         """Return the time per weight after one more turn. The pair with the least gets the next turn."""
         seconds_after_turn = self.spent + self.budget_multiplier * first_budget
-        return seconds_after_turn * 2.0**self.weight_halvings / weight
+        boost = min(1 + _BOOST * self.gain_rate * first_budget, _MAX_BOOST)
+        return seconds_after_turn * 2.0**self.weight_halvings / (weight * boost)
 
-    def record(self, seconds: float, *, gained: bool) -> None:
-        """Record a turn, and whether it gained anything."""
+    def record(self, seconds: float, *, saving: int = 0, has_raised_bound: bool = False) -> None:
+        """Record a turn, by how much it has lowered the tier's cost, and whether it has raised its bound."""
+        has_gained = saving > 0 or has_raised_bound
         self.spent += seconds
         self.turns += 1
-        self.gains += gained
-        self.budget_multiplier *= 2
-        self.weight_halvings = 0 if gained else min(self.weight_halvings + 1, _MAX_HALVINGS)
+        self.gains += has_gained
+        is_first_failure = not (saving or self.weight_halvings)
+        self.gain_rate = self.gain_rate / 2 if is_first_failure else saving / max(seconds, 1e-6)
+        self.budget_multiplier *= 1 if self.gain_rate else 2
+        self.weight_halvings = 0 if has_gained else min(self.weight_halvings + 1, _MAX_HALVINGS)
 
 
 def success_rate(accounts: Sequence[Account]) -> float:
@@ -101,45 +115,47 @@ def success_rate(accounts: Sequence[Account]) -> float:
     return max((gains + 1) / (turns + 1), _MIN_SUCCESS_RATE)
 
 
-class Focus:
-    """The tier that the search works on. It passes over the open tiers from the top, and then starts again.
+@dataclass
+class _TierTime:
+    """The seconds of a tier's turns: all, and those before the `costs` down to it last changed."""
 
-    A gain in one tier takes capacity from those below, and its gap inflates their bounds. So they wait
-    until the tier is closed, has stalled, or has had its share of the time.
+    costs: tuple[int, ...] = ()
+    seconds: float = 0.0
+    seconds_to_last_gain: float = 0.0
+
+
+class Focus:
+    """Ranks the open tiers by the expected worth of one more second of search.
+
+    Gains become rarer the longer a tier is searched, and a tier that has stalled for long is probably
+    optimal. A gain in one tier takes capacity from those below, so these wait for as long as such a gain is
+    likely.
+
+    `trial_seconds` suffice to try a few methods. If the search `is_ending`, all tiers have nearly the same
+    worth, so that none stays as a gain above has left it.
     """
 
-    def __init__(self) -> None:
-        self.tier = -1
-        self.patience = 0.0  # the seconds without a gain after which it has stalled
-        self._started_at = self._ends_at = self._gained_at = 0.0
-        self._costs: Sequence[int] = ()
-        self._gap = 0
-        self.turns_since_gain = 0
+    def __init__(self, trial_seconds: float, *, is_ending: bool = False) -> None:
+        self._trial_seconds, self._is_ending = trial_seconds, is_ending
+        self._times: dict[int, _TierTime] = defaultdict(_TierTime)
 
-    def order(
-        self, tiers: Sequence[int], costs: Sequence[int], gaps: Sequence[int], now: float, end: float
-    ) -> list[int]:
-        """Return some open tiers, from the one in focus on. The search runs from `now` to `end`."""
-        changed = [k for k in range(self.tier) if costs[k] != self._costs[k]]
-        if self.tier in tiers and (changed or gaps[self.tier] < self._gap):
-            self._gained_at, self.turns_since_gain = now, 0
-        reopened = [k for k in tiers if changed and changed[0] < k < self.tier]
-        if reopened or self.tier not in tiers or self._is_over(now):
-            self.tier = (reopened or [k for k in tiers if k > self.tier] or tiers)[0]
-            self._started_at, self._gained_at, self.turns_since_gain = now, now, 0
-        self._costs, self._gap = costs, gaps[self.tier]
-        wide = [k for k in tiers if has_wide_gap(costs[k], gaps[k])]
-        share = _SHARE_BELOW_WIDE_GAP if wide and wide[0] < self.tier else _FOCUS_SHARE
-        # Even one unit of the first tier, such as a free node, is worth a long search.
-        is_wide = self.tier in wide or (self.tier == 0 and gaps[0] > _NEARLY_CLOSED_GAP * abs(costs[0]))
-        # So are the last pods of the highest open tier, whose cost is negative, for as long as it gains.
-        if not (is_wide or (self.tier == tiers[0] and costs[self.tier] < 0)):
-            share = min(share, _NEARLY_CLOSED_TURNS / (1 + sum(k > self.tier for k in wide)))
-        seconds = (end - self._started_at) * share
-        self.patience = seconds * (_PATIENCE if is_wide else _PATIENCE_IF_NEARLY_CLOSED)
-        self._ends_at = self._started_at + seconds
-        return sorted(tiers, key=lambda k: (k < self.tier, k))
+    def record(self, tier: int, seconds: float) -> None:
+        """Record a turn that has tried to lower a tier's cost."""
+        self._times[tier].seconds += seconds
 
-    def _is_over(self, now: float) -> bool:
-        has_stalled = now - self._gained_at >= self.patience and self.turns_since_gain >= MIN_TURNS
-        return has_stalled or now >= self._ends_at
+    def order(self, gaps: Mapping[int, int], costs: tuple[int, ...]) -> list[int]:
+        """Return the tiers of some `gaps`, the most promising first."""
+        worth, rates = 1.0, {}
+        for tier, gap in gaps.items():
+            time = self._times[tier]
+            if time.costs != costs[: tier + 1]:
+                time.costs, time.seconds_to_last_gain = costs[: tier + 1], time.seconds
+            seconds = time.seconds + self._trial_seconds
+            chance = ((time.seconds_to_last_gain + self._trial_seconds) / seconds) ** _STALL_EXPONENT
+            rates[tier] = (
+                worth * chance / seconds * (_WIDE_GAP_WORTH if has_wide_gap(costs[tier], gap) else 1)
+            )
+            worth *= (
+                _ENDING_WORTH_BELOW if self._is_ending else _WORTH_BELOW * max(1 - chance, _LASTING_SHARE)
+            )
+        return sorted(gaps, key=lambda tier: -rates[tier])

@@ -2,7 +2,8 @@
 
 The node types fall into *pools* that need different programs: those on which gangs choose a domain, those
 with shared devices, and the others. `improve` takes the pools in turn (`pattern_program`), and adapts the
-number of nodes to what CP-SAT can finish. `branch` gives bounds (`integer_form`).
+number of nodes to what CP-SAT can finish. `move_gangs` frees a few domains (`gang_starts`), and `branch`
+gives bounds (`integer_form`).
 
 `costs` are a plan's costs, down to the tier that is being solved.
 """
@@ -16,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from .gang_starts import GangStarts
 from .integer_form import IntegerForm, count_pairs
 from .master import dot
 from .pattern_program import PatternProgram, patterns_of_counts
@@ -38,6 +40,8 @@ if TYPE_CHECKING:
 
 # The nodes that a pool's successive programs free, at least.
 _FREE_NODES: Final = (300, 150, 0, 100_000, 450, 0, 0)
+# The range of the nodes on which gangs choose their domains by branching.
+_BRANCHED_NODES: Final = (40, 110)
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
 _FREE_AT_RANDOM: Final = 0.3
 # A node serves mainly gangs if they are this share of the variables that may use it.
@@ -96,6 +100,13 @@ def _gang_domains(model: ArrayModel, program: Program) -> Ints:
         domain[types] = label.key * len(program.type_of_node) + program.domain[label.key, types]
     surplus = np.bincount(program.region, is_member - _MIN_GANG_SHARE, len(program.allowed))
     return np.where(np.einsum("r,rt->t", surplus, program.allowed) >= 0, domain, -1)
+
+
+def _whole_units(unit: Ints, nodes: Ints, count: int) -> Bools:
+    """Return a mask of about `count` nodes: the units, such as racks, of the first of some `nodes`."""
+    units, first, sizes = np.unique(unit[nodes], return_index=True, return_counts=True)
+    order = first.argsort()
+    return np.isin(unit, units[order][sizes[order].cumsum() - sizes[order] < count])
 
 
 class IntegerPrograms:
@@ -157,7 +168,9 @@ class IntegerPrograms:
             nodes, closed = self._without_pods(nodes, plan, self._rigid_classes | pinned)
         n_exact = min(pool.exact_nodes(master.tier), len(nodes))
         n_free = n_exact if pool.has_gangs else max(n_exact, _FREE_NODES[turn % len(_FREE_NODES)])
-        is_free = self._free_nodes(pool, nodes, n_free)
+        types = self._program.type_of_node
+        units = self._gang_domain[types] if pool.has_gangs else np.arange(len(types))
+        is_free = _whole_units(units, nodes, n_free)
         program = PatternProgram(master, patterns, is_free, costs[-1] - 1, self._minima, self._random, closed)
         if pool.has_gangs:
             solution, is_complete = program.solve_directly(min(_SECONDS, deadline.remaining))
@@ -170,6 +183,26 @@ class IntegerPrograms:
             pool.n_exact[master.tier] = max(int(n_exact * factor), _MIN_NODES)
         if is_complete and n_exact == len(nodes):
             pool.turns[given] += _REST_WHEN_SOLVED
+        return None if solution is None else from_patterns(self._model, master, solution, plan)
+
+    @cached_property
+    def starts(self) -> GangStarts:
+        """The variables that choose the domains of gangs."""
+        return GangStarts(self._model, self._program)
+
+    def move_gangs(
+        self, master: PatternMaster, costs: Sequence[int], plan: Assignment, deadline: Deadline
+    ) -> Assignment | None:
+        """Choose the gangs and patterns of a few domains again; return an assignment that may be cheaper."""
+        patterns, domains = self._patterns(master, plan), self._program.domain[self.starts.finest_key]
+        nodes = self._by_waste(master, patterns)
+        nodes = nodes[self.starts.usable_types(master)[patterns.node_type[nodes]]]
+        n_free = int(self._random.integers(*_BRANCHED_NODES))
+        is_free = _whole_units(domains[self._program.type_of_node], nodes, n_free)
+        program = PatternProgram(master, patterns, is_free, costs[-1] - 1, self._minima, self._random)
+        if not program.choose_domains(self.starts, deadline):
+            return None
+        solution, _ = program.solve(self._sizes, _MIN_NODES, 0.0, deadline)
         return None if solution is None else from_patterns(self._model, master, solution, plan)
 
     @cached_property
@@ -191,14 +224,6 @@ class IntegerPrograms:
         # Dividing by exponential variates and sorting draws a weighted sample without replacement.
         weights = waste / max(waste.mean(), 1e-9) + _FREE_AT_RANDOM
         return np.argsort(-weights / self._random.exponential(size=len(waste)))
-
-    def _free_nodes(self, pool: _Pool, nodes: Ints, count: int) -> Bools:
-        """Return a mask of about the first `count` of some nodes. Gangs get whole domains."""
-        type_of_node = self._program.type_of_node
-        unit = self._gang_domain[type_of_node] if pool.has_gangs else np.arange(len(type_of_node))
-        units, first, sizes = np.unique(unit[nodes], return_index=True, return_counts=True)
-        order = first.argsort()
-        return np.isin(unit, units[order][sizes[order].cumsum() - sizes[order] < count])
 
     def size(self, upper: Ints) -> int:
         """Return about the number of columns for `branch`, given the variables' upper bounds."""

@@ -20,7 +20,7 @@ from .master_arrays import MAX_DUAL
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ...framework.definitions.arrays import Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ...runtime.deadline import Deadline
     from ..kernel.tables import FloatVector, Lists
 
@@ -199,6 +199,17 @@ class PatternMaster(Master):
         self.upper[variables] = self.free_values[variables] = 0
         free = self._arrays.free_variables
         self._arrays = self._arrays._replace(free_variables=free[self.upper[free] > 0])
+
+    def restrict_nodes(self, variables: Ints, types: Bools) -> None:
+        """Let some pending variables use only some node types, one row of `types` each."""
+        program, columns = self.program, self.columns
+        region, allowed = program.region.copy(), np.concatenate((program.allowed, types))
+        region[variables] = len(program.allowed) + np.arange(len(variables))
+        self._arrays = self._arrays._replace(allowed=allowed, region=region)
+        entries = np.flatnonzero(np.isin(columns.pattern[:, PATTERN_VARIABLE], variables))
+        node_types = columns.node_type.repeat(columns.length)[entries]
+        is_allowed = allowed[region[columns.pattern[entries, PATTERN_VARIABLE]], node_types]
+        columns.pattern[entries, PATTERN_COUNT] *= is_allowed
 
     def fix(self, fixed: Columns) -> None:
         """Give one node to each of some patterns, and take their pods out of the other columns.

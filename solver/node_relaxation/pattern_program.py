@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...runtime.deadline import Deadline
+    from .gang_starts import GangStarts
     from .pattern_master import PatternMaster
     from .slots import SlotSizes
     from .spread_minima import SpreadMinima
@@ -33,6 +34,8 @@ if TYPE_CHECKING:
 # The rounds of column generation before patterns are collected, and those that collect them.
 _SETTLING_ROUNDS: Final = 4
 _COLLECTING_ROUNDS: Final = 9
+# The rounds after each step of branching on the domains of gangs.
+_BRANCH_ROUNDS: Final = 5
 # The work on one knapsack.
 _EFFORT: Final = 5_000
 # A pattern is collected if it has this weight.
@@ -97,6 +100,17 @@ class PatternProgram:
         return self._solve(
             matrix, seconds, lambda values: patterns_of_counts(master, columns.counts(values), types)
         )
+
+    def choose_domains(self, starts: GangStarts, deadline: Deadline) -> bool:
+        """Fix the domain of each gang; return whether a cheaper solution may remain."""
+
+        def solve() -> bool:
+            self._generate(_BRANCH_ROUNDS, deadline)
+            if self.master.violation >= 1:
+                self._generate(_BRANCH_ROUNDS, deadline)
+            return self._may_gain and not deadline.expired
+
+        return starts.branch(self.master, self._freed, self._fixed, solve, self._random)
 
     def solve(self, sizes: SlotSizes, max_nodes: int, seconds: float, deadline: Deadline) -> Choice:
         """Dive. Unless that reaches the LP's cost, CP-SAT chooses again for the last `max_nodes`.

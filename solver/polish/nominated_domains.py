@@ -14,7 +14,7 @@ from ...encoders.terms import Goal, Terms
 from ...framework.rules.groups import groups
 from ...framework.state.moves import Bind
 from ...outcomes.measures.group_preferences import domain_nodes
-from ..lns.subround import Subround
+from .subround import Subround
 from .tie_break import MAX_VARIABLES, break_tie
 
 if TYPE_CHECKING:

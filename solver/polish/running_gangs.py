@@ -13,7 +13,7 @@ import numpy as np
 
 from ...encoders.terms import Goal, Terms
 from ...outcomes.measures.running_gangs import broken_gangs, running_gangs
-from ..lns.subround import Subround
+from .subround import Subround
 from .tie_break import MAX_VARIABLES, break_tie
 
 if TYPE_CHECKING:

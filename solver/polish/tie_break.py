@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from ...encoders.terms import Goal
     from ...outcomes.outcome import Outcome
     from ...runtime.deadline import Deadline
-    from ..lns.subround import Subround
     from ..options import SolveOptions
     from .candidate import EditablePlan
+    from .subround import Subround
 
 MAX_VARIABLES: Final = 3_000
 """The size of a subround that CP-SAT solves quickly."""

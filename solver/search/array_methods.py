@@ -13,7 +13,7 @@ from ...framework.rules.groups import groups
 from ...models.tiers import FALLBACK
 from ...runtime.deadline import Deadline
 from ..arrays.decoding import assignment_of
-from .relaxation_methods import ColumnGeneration, IntegerProgram, Patterns, Rounding
+from .relaxation_methods import ColumnGeneration, IntegerProgram, Patterns, RackBranching, Rounding
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method, search_lock_released
 
@@ -68,9 +68,9 @@ class LocalSearchMethod(Method):
         return tier < self._arrays.n_tiers and not self._arrays.is_unavailable
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether it has yet to start, or to search the first open tier now that this has dual values."""
-        arrays, is_new = self._arrays, tier not in self._stalled and not any(self.state.gaps()[:tier])
-        if is_new and (relaxation := arrays.relaxation) is not None:
+        """Whether it has yet to start, or to search a tier now that this has dual values."""
+        arrays = self._arrays
+        if tier not in self._stalled and (relaxation := arrays.relaxation) is not None:
             given = arrays.array_costs(self.state.costs[:tier])
             return relaxation.has_first_bound(given) and not relaxation.can_round(given)
         return not arrays.has_constructed
@@ -97,9 +97,9 @@ class LocalSearchMethod(Method):
                 improved = local.improve(tier + 1, deadline)
             elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
+        if self._arrays.has_constructed:
+            self._stalled[tier] = not improved
         self._arrays.has_constructed = True
-        self._stalled[tier] = not improved
-        self._arrays.searched_tiers.add(tier)
         self.state.record_improvement(improved)
         return local.best is not None
 
@@ -121,6 +121,7 @@ class RelaxedRound(RelaxedProblem):
             Rounding(self, share=4.0),
             ColumnGeneration(self, share=3.0, urgent=True),
             Patterns(self, share=5.0),
+            RackBranching(self, share=5.0),
             IntegerProgram(self, share=integer_share),
         ]
 

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import ModuleType
 
-    from ...encoders.problem import PodClass, Problem
+    from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Bools
     from ...outcomes.outcome import Outcome
     from ..decoder.deferring import Attempt
@@ -156,7 +156,6 @@ class ArraySearch:
         self.is_uncompilable = False
         # Whether local search is not selected, or its kernel or the array model will never be there.
         self.is_unavailable = not state.options.uses(LOCAL_SEARCH)
-        self.searched_tiers: set[int] = set()
         self.has_constructed = False  # the relaxation waits for this, since a first solution often suffices
         self._loaded: Outcome | None = None  # the last plan that local search knows
         self._decoded: Solution | None = None  # the last solution that was decoded
@@ -191,20 +190,6 @@ class ArraySearch:
             return False
         pending = self.local.model.class_size[: self.local.model.n_pod_classes]
         return bool(pending @ self.local.pinned[: len(pending)] <= _MAX_PINNED * pending.sum())
-
-    def is_awaited(self, tier: int) -> bool:
-        """Whether local search runs, or is about to, and has yet to try a tier."""
-        return tier < self.n_tiers and not self.is_unavailable and tier not in self.searched_tiers
-
-    @property
-    def pinned_classes(self) -> list[PodClass]:
-        """The pending classes that local search leaves as they are."""
-        classes = self._state.problem.classes
-        return (
-            []
-            if self.local is None
-            else [classes[k] for k in np.flatnonzero(self.local.pinned[: len(classes)])]
-        )
 
     def start(self) -> bool:
         """Start both engines if their kernels are ready; return whether they run."""

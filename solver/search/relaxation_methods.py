@@ -1,8 +1,9 @@
 """The search methods that use the node relaxation, for `solve` and the planners.
 
-`ColumnGeneration` raises bounds. `Rounding` and `Patterns` make its fractional solutions whole.
-`IntegerProgram` solves the *integer form*, the same program with integer variables. They reach the search
-through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in it.
+`ColumnGeneration` raises bounds. `Rounding`, `Patterns` and `RackBranching` make its fractional solutions
+whole. `IntegerProgram` solves the *integer form*, the same program with integer variables. They reach the
+search through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in
+it.
 
 As for every `Method`, `run` returns whether another turn on the tier may gain. The methods compute within
 `search_lock_released`, so other threads can change the best plan meanwhile. The relaxation needs a compiled
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
 
     from ..arrays.model import Assignment
+    from ..node_relaxation.pattern_master import PatternMaster
     from ..node_relaxation.relaxation import NodeRelaxation
     from .relaxed_problem import RelaxedProblem
 
@@ -31,6 +33,8 @@ _INTEGER_BUDGET: Final = 1.0
 _BUDGET_PER_VARIABLE: Final = 4e-4
 # Variables up to which branching often closes a tier within its first turn.
 _SMALL_FORM: Final = 10_000
+# The weight of a turn on a larger form.
+_LARGE_WEIGHT: Final = 3.0
 # Beyond this many, it cannot close a gap in useful time.
 _LARGEST_FORM: Final = 40_000
 # A finished turn gives a cut, with which another may prove more. This many are tried.
@@ -39,6 +43,8 @@ _CUT_TURNS: Final = 3
 _PROGRAM_SHARE: Final = 0.7
 # So may an iteration of column generation, which gives no bound if it is cut short.
 _ITERATION_SHARE: Final = 0.3
+# The factor on the weight of column generation once its solution can guide plans.
+_SOLVED_WEIGHT: Final = 0.2
 # Bounds go first only while the time left exceeds this share of the time spent on them.
 _URGENT_UNTIL: Final = 0.25
 # The linear form spends all the slack of the tiers above, so it is rounded only if their gaps are at most
@@ -66,6 +72,11 @@ class RelaxedMethod(Method):
         assert relaxation is not None
         return relaxation
 
+    def _master(self, tier: int) -> PatternMaster | None:
+        """Return the tier's pattern form, once it is solved well enough to guide plans."""
+        relaxation = self._problem.relaxation(tier)
+        return None if relaxation is None else relaxation.solved_master(self._problem.costs(tier)[:-1])
+
     def _adopt(self, tier: int, solution: Assignment | None) -> None:
         """Offer a solution, if there is one."""
         state = self.state
@@ -82,7 +93,7 @@ class ColumnGeneration(RelaxedMethod):
     """Raise a tier's bound. If `urgent`, a tier gets a first bound before other methods work on it."""
 
     name = "node relaxation"
-    looks_ahead = True
+    gives_plans = False
 
     def __init__(self, problem: RelaxedProblem, share: float, *, urgent: bool = False) -> None:
         super().__init__(problem, share)
@@ -113,10 +124,9 @@ class ColumnGeneration(RelaxedMethod):
         *given, cost = self._problem.costs(tier)
         return has_time and (not relaxation.has_first_bound(given) or relaxation.lags_behind(given, cost))
 
-    def can_still_improve_plan(self, tier: int) -> bool:
-        """Whether the tier lacks the first dual values, which guide local search."""
-        relaxation = self._problem.relaxation(tier)
-        return relaxation is None or not relaxation.has_first_bound(self._problem.costs(tier)[:-1])
+    def weight(self, tier: int) -> float:
+        """Return less once the tier has a solution that can guide plans, since only its bound then gains."""
+        return self.time_weight * (_SOLVED_WEIGHT if self._master(tier) else 1)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Generate columns."""
@@ -184,7 +194,9 @@ class Patterns(RelaxedMethod):
         costs_above = state.costs[:tier]
         lowest_cost = state.costs[tier]
         while not state.deadline.expired:
-            self._adopt(tier, self._solution(tier))
+            if master := self._master(tier):
+                plan, end = self._problem.assignment(tier), state.deadline.fraction(_PROGRAM_SHARE)
+                self._adopt(tier, self._solve(tier, master, plan, end))
             costs = state.refresh_costs()  # a solution that the filters reject is no gain
             has_gained = costs[tier] < lowest_cost
             is_open = costs[:tier] == costs_above and state.gaps()[tier] > 0
@@ -197,22 +209,39 @@ class Patterns(RelaxedMethod):
 
     def applies(self, tier: int) -> bool:
         """Whether the relaxation has a solution for the tier."""
-        if (relaxation := self._problem.relaxation(tier)) is None:
-            return False
-        return relaxation.solved_master(self._problem.costs(tier)[:-1]) is not None
+        return self._master(tier) is not None
 
     def exclusion_key(self, tier: int) -> Hashable:
         """Let several threads work, each on its own copy of the master, once one has gained."""
         return object() if self.state.tally(self.name).plans else self
 
-    def _solution(self, tier: int) -> Assignment | None:
-        costs, plan = self._problem.costs(tier), self._problem.assignment(tier)
-        relaxation = self._relaxation(tier)
-        if (master := relaxation.solved_master(costs[:-1])) is None:
-            return None
-        programs, deadline = relaxation.integer_programs, self.state.deadline.fraction(_PROGRAM_SHARE)
+    def _solve(
+        self, tier: int, master: PatternMaster, plan: Assignment, deadline: Deadline
+    ) -> Assignment | None:
+        programs, costs = self._relaxation(tier).integer_programs, self._problem.costs(tier)
+        pinned = self._problem.pinned_classes()
         with search_lock_released():
-            return programs.improve(master, costs, plan, self._problem.pinned_classes(), deadline)
+            return programs.improve(master, costs, plan, pinned, deadline)
+
+
+class RackBranching(Patterns):
+    """Choose the domains of gangs, such as racks, together with the patterns of a few of those domains."""
+
+    name = "rack branching"
+
+    def applies(self, tier: int) -> bool:
+        """Whether the relaxation has a solution for the tier, in which gangs choose a domain."""
+        if (master := self._master(tier)) is None:
+            return False
+        programs = self._relaxation(tier).integer_programs
+        return programs.has_gangs and bool(master.upper[programs.starts.variables].any())
+
+    def _solve(
+        self, tier: int, master: PatternMaster, plan: Assignment, deadline: Deadline
+    ) -> Assignment | None:
+        programs, costs = self._relaxation(tier).integer_programs, self._problem.costs(tier)
+        with search_lock_released():
+            return programs.move_gangs(master, costs, plan, deadline)
 
 
 class IntegerProgram(RelaxedMethod):
@@ -228,9 +257,8 @@ class IntegerProgram(RelaxedMethod):
 
     def _size(self, tier: int) -> float:
         """Return the number of variables of a tier's integer form; infinite until its LP is solved."""
-        relaxation = self._problem.relaxation(tier)
-        master = relaxation and relaxation.solved_master(self._problem.costs(tier)[:-1])
-        return relaxation.integer_programs.size(master.upper) if relaxation and master else math.inf
+        master = self._master(tier)
+        return self._relaxation(tier).integer_programs.size(master.upper) if master else math.inf
 
     def applies(self, tier: int) -> bool:
         """Whether the tier has a small integer form, and there is time for a longer turn than the last."""
@@ -243,9 +271,9 @@ class IntegerProgram(RelaxedMethod):
             return False
         return self._relaxation(tier).integer_programs.has_gangs and self._size(tier) <= _SMALL_FORM
 
-    def can_still_improve_plan(self, tier: int) -> bool:
-        """Whether the time suffices for its first LP."""
-        return self.state.deadline.remaining >= self.first_budget(tier)
+    def weight(self, tier: int) -> float:
+        """Return little for a large form, on which branching seldom finds a plan or closes a gap."""
+        return self.time_weight if self._size(tier) <= _SMALL_FORM else min(self.time_weight, _LARGE_WEIGHT)
 
     def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one."""

@@ -1,7 +1,7 @@
 """The main loop of every search: methods take turns on the open tiers, in one thread or in several.
 
-`turns` has the rule that divides the time. Each method has an `Account` for each open tier. Its *debt* is the
-time that it has used, divided by its weight, and the lowest debt gets the next turn.
+`turns` has the rules that divide the time. The `Focus` ranks the tiers, and a thread works on the first one
+that has a free method.
 
 One lock guards the search state. A turn holds it throughout, except in its `search_lock_released` blocks, so
 only those run in parallel. Between two turns, a thread that waits for the lock goes first.
@@ -11,16 +11,17 @@ from __future__ import annotations
 
 import threading
 from abc import ABC, abstractmethod
-from collections import Counter, defaultdict
+from collections import defaultdict
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
 from itertools import product
+from math import inf
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from ...runtime.deadline import Deadline, OutOfTime, expiring_when, monotonic, uninterrupted
 from ..failures import containing_errors
-from ..turns import MIN_TURNS, Account, Focus, success_rate
+from ..turns import Account, Focus, success_rate
 from .fair_lock import FairLock
 
 if TYPE_CHECKING:
@@ -33,13 +34,13 @@ if TYPE_CHECKING:
 _LONGEST_TURN: Final = 0.35
 # Seconds below which the rest of the time is not divided further.
 _SHORTEST_TURN: Final = 0.3
-# A tier's weight relative to the one before it in the order of the focus, if the method `looks_ahead`; and
-# otherwise, which gives it only the turns of a thread that would be idle.
-_LOOK_AHEAD_WEIGHT: Final = 0.15
-_IDLE_WEIGHT: Final = 1e-3
-# In this last share of the time limit, urgent turns that look ahead no longer wait for the focus, unless
-# greedy still has a core. A search whose bounds can still rise afterwards then works on its plan.
-_LAST_SHARE: Final = 1 / 3
+# Times in `SearchState.sweep_seconds`: to try a few methods on a tier, the first budget beyond which a turn
+# is long, and what each open tier gets at the end of a search that puts plans first.
+_TRIAL_SWEEPS: Final = 6
+_LONG_SWEEPS: Final = 3
+_ENDING_SWEEPS: Final = 1.5
+# That end takes at most this share of the time limit.
+_ENDING_SHARE: Final = 0.2
 # Threads beyond this gain little, and each has its own copy of the local search state.
 MAX_THREADS: Final = 16
 
@@ -56,14 +57,14 @@ class Method(ABC):
     concurrent : bool
         Whether it may run in any thread; it then computes in `search_lock_released` blocks. The other methods
         run in the calling thread.
-    looks_ahead : bool
-        Whether its work on a tier outlasts a gain above, so that it need not wait for the `Focus`.
+    gives_plans : bool
+        Whether its turns can improve the plan.
     """
 
     name: ClassVar[str]
     time_weight: float = 1.0
     concurrent: bool = False
-    looks_ahead: bool = False
+    gives_plans: bool = True
 
     def __init__(self, state: SearchState) -> None:
         self.state = state
@@ -80,9 +81,9 @@ class Method(ABC):
         """Whether its next turn on a tier goes first, because it is cheap or often ends the search."""
         return False
 
-    def can_still_improve_plan(self, tier: int) -> bool:
-        """Whether a turn on a tier may give a better plan although the search is about to end."""
-        return True
+    def weight(self, tier: int) -> float:
+        """Return its weight on a tier."""
+        return self.time_weight
 
     def first_budget(self, tier: int) -> float:
         """Return the seconds of its first turn on a tier."""
@@ -113,8 +114,13 @@ class _Turn:
 
 
 class _Bid(NamedTuple):
-    """A turn that a method could take. The smallest wins; `rank` is the method's position in the list."""
+    """A turn that a method could take. The smallest wins.
 
+    `distance` is the tier's position in the order of the focus, and `rank` the method's in the list.
+    """
+
+    distance: int
+    is_routine: bool
     debt: float
     rank: int
     tier: int
@@ -131,19 +137,19 @@ def schedule(
     audit: Callable[[], None] = lambda: None,
     baseline: Baseline | None = None,
     *,
-    ends_with_plans: bool = False,
+    puts_plans_first: bool = False,
 ) -> None:
     """Run methods until all tiers are closed, none can gain, or the time is up.
 
     `audit` runs before each turn of the calling thread. It may withdraw bounds, which reopens their tiers.
     The `baseline` is polled before every turn, and keeps one of the threads idle while it runs.
-    With `ends_with_plans`, the last turns go to the methods and tiers that can still improve the plan.
+    If it `puts_plans_first`, a long turn waits for the urgent turns of all tiers, and the search ends with
+    short turns on the plan.
     """
     for method in methods:
         method.restart()
     with suppress(OutOfTime):  # also between turns, while a method decides whether it applies
-        plan_seconds = _LAST_SHARE * state.options.time_limit if ends_with_plans else 0.0
-        _Scheduler(state, methods, min(threads, MAX_THREADS), audit, baseline, plan_seconds).run()
+        _Scheduler(state, methods, min(threads, MAX_THREADS), audit, baseline, puts_plans_first).run()
 
 
 @contextmanager
@@ -174,9 +180,9 @@ class _Scheduler:
         threads: int,
         audit: Callable[[], None],
         baseline: Baseline | None,
-        plan_seconds: float,
+        puts_plans_first: bool,
     ) -> None:
-        self._audit, self._baseline, self._plan_seconds = audit, baseline, plan_seconds
+        self._audit, self._baseline, self._puts_plans_first = audit, baseline, puts_plans_first
         self._withdrawn = state.incumbent.withdrawn
         self._state = state
         self._methods = methods
@@ -184,9 +190,8 @@ class _Scheduler:
         self._accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
         self._open_tiers: list[int] = []  # as of the last choice of a turn
         self._exhausted: set[int] = set()  # those on which no method could work then
-        self._focus = Focus()
-        # By the costs down to a tier: the turns that have tried to lower them.
-        self._plan_turns: Counter[tuple[int, ...]] = Counter()
+        self._focus = Focus(_TRIAL_SWEEPS * state.sweep_seconds)
+        self._ending_focus = Focus(state.sweep_seconds, is_ending=True)
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
         self.lock = FairLock()
@@ -241,7 +246,7 @@ class _Scheduler:
         return self._baseline is not None and self._baseline.is_running
 
     def _next_turn(self, *, is_main: bool) -> _Turn | None:
-        """Choose the method and tier with the lowest debt. In the main thread, an urgent turn has debt 0."""
+        """Choose a tier and a method. Only the main thread takes urgent turns first."""
         self._state.refresh_costs()
         if is_main:
             self._audit()
@@ -255,11 +260,15 @@ class _Scheduler:
         workable = {tier for _, tier in pairs} | {turn.tier for turn in self._running}
         # Only the main thread sees all methods.
         self._exhausted = (set(self._open_tiers) if is_main else self._exhausted) - workable
-        tiers = [tier for tier in self._open_tiers if tier not in self._exhausted]
-        is_ending = self._state.deadline.at - now < self._plan_seconds
-        if is_ending:  # the tiers that still gain need the time more than those that have stalled
-            tiers = [tier for tier in tiers if self._plan_turns[costs[: tier + 1]] < MIN_TURNS] or tiers
-        order = self._focus.order(tiers, costs, gaps, now, self._state.deadline.at)
+        tiers = {tier: gaps[tier] for tier in self._open_tiers if tier not in self._exhausted}
+        seconds, sweep = self._state.deadline.at - now, self._state.sweep_seconds
+        ending = min(
+            _ENDING_SWEEPS * sweep * (len(tiers) - 1), _ENDING_SHARE * self._state.options.time_limit
+        )
+        until_ending = seconds - ending if self._puts_plans_first else inf
+        if until_ending < sweep / 2:
+            self._focus = self._ending_focus
+        order = self._focus.order(tiers, costs)
         order += [tier for tier in self._open_tiers if tier not in order]
         bids = []
         for rank, tier in pairs:
@@ -269,16 +278,24 @@ class _Scheduler:
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
             return None
-        if is_ending:
-            bids = [bid for bid in bids if self._methods[bid.rank].can_still_improve_plan(bid.tier)] or bids
-        _, rank, tier, wanted_seconds = min(bids)
-        method = self._methods[rank]
-        if len(tiers) > 1:
-            wanted_seconds = min(wanted_seconds, max(self._focus.patience, method.first_budget(tier)))
-        seconds = self._state.deadline.at - now  # all of it, unless something else could use some
+        _, _, _, rank, tier, wanted_seconds = min(self._for_plans(bids, until_ending) or bids)
+        # It gets all of the time, unless something else could use some.
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
-        return _Turn(method, tier, costs[:tier], seconds)
+        return _Turn(self._methods[rank], tier, costs[:tier], min(seconds, max(until_ending, sweep)))
+
+    def _for_plans(self, bids: list[_Bid], until_ending: float) -> list[_Bid]:
+        """Return the bids that go before the others if the search puts plans first."""
+        if not self._puts_plans_first:
+            return bids
+        sweep = self._state.sweep_seconds
+        budget = {bid: self._methods[bid.rank].first_budget(bid.tier) for bid in bids}
+        bids = [bid for bid in bids if budget[bid] <= max(until_ending, sweep)]
+        if self._focus is self._ending_focus:
+            return [bid for bid in bids if self._methods[bid.rank].gives_plans]
+        short = [bid for bid in bids if budget[bid] <= _LONG_SWEEPS * sweep]
+        is_long_next = bool(bids) and min(bids).is_routine and min(bids) not in short
+        return [bid for bid in short if is_long_next and not bid.is_routine] or bids
 
     def _free_pairs(self, *, is_main: bool) -> Iterator[tuple[int, int]]:
         """Yield the position of each method with each open tier on which this thread could run it now."""
@@ -298,16 +315,14 @@ class _Scheduler:
         """Return a method's bid for a tier that is `distance` places after the focus."""
         method = self._methods[rank]
         account, budget = self._accounts[method, tier], method.first_budget(tier)
-        weight = (_LOOK_AHEAD_WEIGHT if method.looks_ahead else _IDLE_WEIGHT) ** min(distance, 50)
-        weight *= success_rate([self._accounts[method, k] for k in range(tier)])  # tiers tend to be alike
-        is_early = self._state.deadline.remaining > _LAST_SHARE * self._state.options.time_limit
-        is_early = is_early or self._is_core_lent
-        is_urgent = is_main and not (distance and method.looks_ahead and is_early) and method.is_urgent(tier)
+        # Tiers tend to be alike.
+        weight = method.weight(tier) * success_rate([self._accounts[method, k] for k in range(tier)])
+        is_urgent = is_main and method.is_urgent(tier)
         # A method that is not concurrent stops all threads, and one that is running uses some already.
         n_running = sum(turn.method is method and turn.tier == tier for turn in self._running)
         n_threads = 1 + n_running if method.concurrent else 1 + bool(self._helpers)
-        debt = 0 if is_urgent else n_threads * account.debt(budget, method.time_weight * weight)
-        return _Bid(debt, rank, tier, seconds=account.budget_multiplier * budget)
+        debt = 0 if is_urgent else n_threads * account.debt(budget, weight)
+        return _Bid(distance, not is_urgent, debt, rank, tier, account.budget_multiplier * budget)
 
     def _take(self, turn: _Turn) -> None:
         """Run a turn, and record its time and gains."""
@@ -319,7 +334,6 @@ class _Scheduler:
         try:
             with state.turn_of(method.name) as tally, self._guarded(method):
                 may_gain_more = _run(method, turn.tier, Deadline.after(turn.seconds))
-                self._plan_turns[costs_before] += not method.looks_ahead
                 if not may_gain_more:
                     costs = state.refresh_costs()
                     # If the costs above changed during the turn, its verdict is about another problem.
@@ -329,8 +343,12 @@ class _Scheduler:
         finally:
             self._running.remove(turn)
             _current.reset(token)
-        account.record(monotonic() - start - turn.waited, gained=tally.gains > 0)
-        self._focus.turns_since_gain += turn.tier == self._focus.tier
+        seconds = monotonic() - start - turn.waited
+        costs = state.refresh_costs()[: turn.tier + 1] if tally.plans else costs_before
+        saving = max(costs_before[-1] - costs[-1], costs < costs_before)
+        account.record(seconds, saving=saving, has_raised_bound=tally.bounds > 0)
+        if method.gives_plans:
+            self._focus.record(turn.tier, seconds)
 
     @contextmanager
     def released(self, turn: _Turn, *, needs_costs_above: bool) -> Iterator[None]:

@@ -26,7 +26,6 @@ from .audit import Audit
 from .custom_tiers import LinearTiers, Regrouping, linear_costs
 from .exact import LinearRelaxation, Neighbourhoods, WholeModel
 from .group_domains import GroupDomains
-from .missing_pods import MissingPods
 from .params import SearchParams, default_params
 from .repair import repair
 from .result import RoundResult
@@ -110,14 +109,7 @@ class RoundSearch:
         """Return the methods, in the order in which urgent ones get their turns."""
         state, arrays = self.state, self._arrays
         rounding, columns, *on_columns = RelaxedRound(state, arrays).methods()
-        on_arrays = [
-            self._local,
-            rounding,
-            columns,
-            MissingPods(state, arrays),
-            GroupDomains(state),
-            *on_columns,
-        ]
+        on_arrays = [self._local, rounding, columns, GroupDomains(state), *on_columns]
         if custom_tiers(state.problem.cluster):
             on_arrays += [Regrouping(state), *LinearTiers(state).methods()]
 
@@ -178,7 +170,7 @@ class RoundSearch:
             state.options = replace(self.options, time_limit=min(seconds, self.options.time_limit))
             self._end_by(Deadline(self.start + self.options.time_limit))
             schedule(
-                state, methods, workers, self._check_bounds, self._greedy, ends_with_plans=state.is_large
+                state, methods, workers, self._check_bounds, self._greedy, puts_plans_first=state.is_large
             )
             state.commit_candidate()
             if state.interrupted or not any(state.gaps()):

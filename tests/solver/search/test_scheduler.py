@@ -1,7 +1,6 @@
 """The division of time among methods and tiers, with fake methods and an injected clock."""
 
 from collections import Counter
-from itertools import groupby
 from unittest.mock import Mock
 
 import pytest
@@ -72,6 +71,7 @@ class Gaining(Idle):
     name = "gaining"
 
     def finish_turn(self, tier):
+        self.state.open_gaps[tier] -= 1
         self.state.record_improvement(improved=True)
         return True
 
@@ -105,70 +105,64 @@ class Late(Idle):
         raise OutOfTime
 
 
-class Bounding(Gaining):
-    name = "bounding"
-
-    def can_still_improve_plan(self, tier):
-        return False
+class Bounding(Idle):
+    name, gives_plans = "bounding", False
 
 
-@pytest.mark.parametrize(
-    "kinds, ends_with_plans, last_methods",
-    [
-        ((Bounding, Idle), True, {"idle"}),
-        ((Bounding, Idle), False, {"bounding", "idle"}),
-        ((Bounding, Exhausted), True, {"bounding"}),
-    ],
-)
-def test_last_turns_go_to_the_plan_if_a_method_can_improve_it(kinds, ends_with_plans, last_methods):
-    turns = FakeSearch(500).run(*kinds, ends_with_plans=ends_with_plans).turns
-    names = {name for start, name, _, _ in turns if start > 2 / 3 * LIMIT} or {turns[-1][1]}
-    assert names == last_methods
+def last_turns(search, seconds):
+    return [turn[1:3] for turn in search.turns if turn[0] >= LIMIT - seconds]
 
 
-class GainingInLastTier(Idle):
-    def finish_turn(self, tier):
-        self.state.open_gaps[2] -= tier == 2
-        return True
+class Short(Gaining):
+    """Its turns fit into the end of a search."""
+
+    def first_budget(self, tier):
+        return self.state.sweep_seconds
 
 
-@pytest.mark.parametrize("ends_with_plans, has_turns_above", [(True, False), (False, True)])
-def test_last_turns_skip_stalled_tiers_while_another_gains(ends_with_plans, has_turns_above):
-    turns = FakeSearch(500, 0, 500).run(GainingInLastTier, ends_with_plans=ends_with_plans).turns
-    assert any(tier == 0 for start, _, tier, _ in turns if start > 2 / 3 * LIMIT) == has_turns_above
+def test_search_that_puts_plans_first_ends_with_a_turn_on_each_tier_that_a_gain_above_has_changed():
+    search = FakeSearch(50_000, 500, 500).run(Bounding, Short, puts_plans_first=True)
+    assert last_turns(search, 3 * search.sweep_seconds).count(("gaining", 2)) > 0
+    assert {name for name, _ in last_turns(search, 3 * search.sweep_seconds)} == {"gaining"}
 
 
-def test_tiers_get_their_turns_from_the_top_and_every_method_tries_each():
-    turns = FakeSearch(500, 500, 500).run(Gaining, Idle).turns
-    assert [tier for tier, _ in groupby(tier for _, _, tier, _ in turns)][:4] == [0, 1, 2, 0]
+def test_tier_that_keeps_gaining_gets_nearly_all_of_the_time():
+    class GainingInFirstTier(Gaining):
+        def finish_turn(self, tier):
+            return tier > 0 or super().finish_turn(tier)
+
+    assert FakeSearch(500, 500, 500).run(GainingInFirstTier).seconds()[0] > 0.9 * LIMIT
+
+
+def test_stalled_tiers_get_their_turns_from_the_top_and_every_method_tries_each():
+    class Other(Idle):
+        name = "other"
+
+    turns = FakeSearch(500, 500, 500).run(Other, Idle).turns
+    assert list(dict.fromkeys(tier for _, _, tier, _ in turns)) == [0, 1, 2]
     assert len({(name, tier) for _, name, tier, _ in turns}) == 6
-
-
-def test_a_method_whose_work_outlasts_gains_above_does_not_wait_for_the_focus():
-    class Bounding(Idle):
-        name, looks_ahead = "bounding", True
-
-    turns = [(name, tier) for _, name, tier, _ in FakeSearch(500, 500, 0).run(Idle, Bounding).turns]
-    assert ("idle", 0) in turns[turns.index(("bounding", 1)) : turns.index(("idle", 1))]
 
 
 def test_turns_use_the_whole_time_limit_and_no_more():
     assert FakeSearch(500, 500, 500).run(Gaining, Idle).now == pytest.approx(LIMIT)
 
 
-def test_a_wide_gap_gets_more_time_than_the_tier_below():
+def test_a_stalled_tier_gets_more_time_than_the_tier_below():
     seconds = FakeSearch(500, 500, 0).run(Idle).seconds()
     assert seconds[0] > seconds[1] > seconds[2] == 0
 
 
-def test_a_nearly_closed_tier_yields_most_of_the_time_to_the_tier_below():
-    seconds = FakeSearch(1, 500, 0).run(Idle).seconds()
-    assert seconds[1] > seconds[0] > 0
+def test_a_method_keeps_its_budget_until_two_turns_in_a_row_have_gained_nothing():
+    account, multipliers = Account(), []
+    for saving in (3, 0, 1, 0, 0, 0):
+        account.record(seconds=1.0, saving=saving)
+        multipliers.append(account.budget_multiplier)
+    assert multipliers == [1, 1, 1, 1, 2, 4]
 
 
 def test_a_method_that_gains_gets_more_time_than_one_that_does_not():
     seconds = FakeSearch(500, 0, 0).run(Idle, Gaining).seconds()
-    assert seconds["gaining"] > 2 * seconds["idle"] > 0
+    assert seconds["gaining"] > 4 * seconds["idle"] > 0
 
 
 def test_an_urgent_method_goes_first():
@@ -219,28 +213,42 @@ def test_the_statistics_count_each_methods_turns_seconds_and_plans():
     }
 
 
-@pytest.mark.parametrize("gap, gain, seconds", [(500, 1, 56), (500, 0, 36), (5, 0, 13)])
-def test_a_tier_keeps_the_focus_while_it_gains_for_about_half_of_the_time(gap, gain, seconds):
-    focus = Focus()
-    tiers = []
-    for now in range(60):
-        tiers.append(focus.order([0, 1], [1000, 1000], [gap - gain * now, 500], now, end=100)[0])
-        focus.turns_since_gain += 1
-    assert tiers.index(1) == seconds
+def seconds_until_second_tier(last_gain):
+    """Return when the focus leaves a tier that gains in each second up to `last_gain`."""
+    focus = Focus(trial_seconds=10)
+    for now in range(1_000):
+        if focus.order({0: 1, 1: 1}, (-min(now, last_gain), 0))[0] == 1:
+            return now
+        focus.record(tier=0, seconds=1)
+    return None
 
 
-def test_the_focus_returns_to_a_tier_that_a_gain_above_has_reopened():
-    focus = Focus()
-    focus.order([0, 2], [9, 9, 9], [5, 0, 5], now=0, end=100)
-    assert focus.order([0, 2], [9, 9, 9], [5, 0, 5], now=60, end=100) == [2, 0]
-    assert focus.order([0, 1, 2], [8, 12, 9], [4, 2, 5], now=61, end=100) == [1, 2, 0]
+def test_the_longer_a_tier_has_gained_the_longer_it_may_stall():
+    stalls = [seconds_until_second_tier(last_gain) - last_gain for last_gain in (0, 10, 30)]
+    assert 0 < stalls[0] < stalls[1] < stalls[2]
+
+
+def test_the_focus_returns_to_a_tier_that_a_gain_above_has_changed():
+    focus = Focus(trial_seconds=1)
+    focus.order(gaps := {1: 1, 2: 1}, (9, 9, 9))
+    focus.record(tier=1, seconds=5)
+    assert focus.order(gaps, (9, 9, 9)) == [2, 1]
+    assert focus.order(gaps, (8, 9, 9)) == [1, 2]
+
+
+@pytest.mark.parametrize("gap, first", [(500, 1), (1, 0)])
+def test_wide_gap_goes_before_a_nearly_closed_tier_that_has_stalled(gap, first):
+    focus, gaps = Focus(trial_seconds=2), {0: 1, 1: gap}
+    focus.order(gaps, (1000, 1000))
+    focus.record(tier=0, seconds=1)
+    assert focus.order(gaps, (1000, 1000))[0] == first
 
 
 def test_a_change_above_a_tier_forgives_its_idle_turns():
     """Turns without a gain raise a method's debt, and the lowest debt gets the next turn."""
     account = Account()
     for _ in range(3):
-        account.record(seconds=1.0, gained=False)
+        account.record(seconds=1.0)
     debt = account.debt(first_budget=1.0, weight=1.0)
     account.reset_if_costs_changed(costs_above=())  # as in a new account
     assert account.debt(first_budget=1.0, weight=1.0) == debt
@@ -248,37 +256,10 @@ def test_a_change_above_a_tier_forgives_its_idle_turns():
     assert account.debt(first_budget=1.0, weight=1.0) < debt / 2
 
 
-def test_a_nearly_closed_tier_shares_the_time_with_the_wide_gaps_below_it():
-    focus, tiers = Focus(), [0, 1, 2, 3]
-    first = [
-        focus.order(tiers, [10_000] * 4, [90 - now, 900, 900, 900], now, end=100)[0] for now in range(60)
-    ]
-    assert first.index(1) == 30
-
-
-@pytest.mark.parametrize("tier, seconds", [(0, 36), (1, 13)])
-def test_a_gap_of_one_in_twenty_is_worth_a_long_search_only_in_the_first_tier(tier, seconds):
-    focus, tiers = Focus(), []
-    for now in range(60):
-        tiers.append(focus.order([tier, 2], [20, 20, 150], [1 - tier, tier, 20], now, end=100)[0])
-        focus.turns_since_gain += 1
-    assert tiers.index(2) == seconds
-
-
-@pytest.mark.parametrize("gain, seconds", [(1, 56), (0, 13)])
-def test_last_pods_of_the_highest_open_tier_keep_the_focus_while_they_gain(gain, seconds):
-    focus, tiers = Focus(), []
-    for now in range(60):
-        gaps = [90 - gain * now, 900, 900, 900]
-        tiers.append(focus.order([0, 1, 2, 3], [-10_000, *gaps[1:]], gaps, now, end=100)[0])
-        focus.turns_since_gain += 1
-    assert tiers.index(1) == seconds
-
-
 def test_a_method_that_keeps_stalling_gives_way_to_one_with_a_far_smaller_weight():
     stalled, fresh = Account(), Account()
     for _ in range(6):
-        stalled.record(seconds=0.0, gained=False)
+        stalled.record(seconds=0.0)
     stalled.budget_multiplier = 1.0
     assert stalled.debt(first_budget=1.0, weight=4.0) > fresh.debt(first_budget=4.0, weight=0.5)
 
@@ -291,26 +272,31 @@ def test_time_that_runs_out_between_turns_ends_the_search():
     assert FakeSearch(5, 0, 0).run(Undecided).turns == []
 
 
-class FirstBound(Idle):
-    name, looks_ahead, time_weight = "bound", True, 1e-9
+class FirstBound(Bounding):
+    time_weight = 1e-9
 
     def is_urgent(self, tier):
         return not any(turn[1:3] == (self.name, tier) for turn in self.state.turns)
 
 
-def test_every_open_tier_gets_its_first_bound_before_the_time_ends():
-    search = FakeSearch(500, 500, 500)
-    search.now = 0.7 * LIMIT
-    assert [turn[1:3] for turn in search.run(Gaining, FirstBound).turns[:3]] == [
-        ("bound", k) for k in range(3)
-    ]
+class Long(Idle):
+    name = "long"
+
+    def first_budget(self, tier):
+        return 0.2 * LIMIT
 
 
-def test_highest_tier_goes_before_lower_bounds_while_greedy_has_a_core():
-    search = FakeSearch(500, 500, 500)
-    search.now, greedy = 0.7 * LIMIT, Mock(is_running=True)
-    turns = search.run(Gaining, FirstBound, baseline=greedy).turns
-    assert [turn[1:3] for turn in turns[:2]] == [("bound", 0), ("gaining", 0)]
+@pytest.mark.parametrize("puts_plans_first, n_bounds", [(True, 3), (False, 1)])
+def test_long_turn_waits_for_the_urgent_turns_of_all_tiers(puts_plans_first, n_bounds):
+    turns = FakeSearch(500, 500, 500).run(Long, FirstBound, puts_plans_first=puts_plans_first).turns
+    expected = [*(("bounding", tier) for tier in range(n_bounds)), ("long", 0)]
+    assert [turn[1:3] for turn in turns[: n_bounds + 1]] == expected
+
+
+def test_greedy_is_polled_before_each_turn():
+    greedy = Mock(is_running=True)
+    turns = FakeSearch(500, 500, 500).run(Gaining, FirstBound, baseline=greedy).turns
+    assert [turn[1:3] for turn in turns[:2]] == [("bounding", 0), ("gaining", 0)]
     assert greedy.poll.call_count == len(turns)
 
 

@@ -1,0 +1,123 @@
+"""Choose the domains of gangs, such as racks, by branching on the pattern form of a neighbourhood.
+
+A *start* is a variable `started[d]` of `topology_rows`: how many of some equivalent gangs, a *group*, start
+in domain d. The LP starts fractions of a gang in several domains, so no dive on patterns alone ends with
+whole gangs.
+"""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ...framework.definitions.arrays import Bools, Ints
+    from ..arrays.model import ArrayModel
+    from .columns import Columns
+    from .pattern_master import PatternMaster
+    from .program import Program
+
+# A step fixes each start whose fraction is at least this, or else the largest one.
+_NEARLY_WHOLE: Final = 0.8
+# A start below this counts as zero.
+_NEGLIGIBLE: Final = 0.05
+# Starts whose fractions differ by less than this are taken in a random order.
+_NOISE: Final = 0.15
+
+
+class GangStarts:
+    """The starts of a program. All arrays are by start.
+
+    Attributes
+    ----------
+    variables : int array
+        Their variables in the program.
+    finest_key : int
+        The topology key of a gang that has the most domains.
+    """
+
+    def __init__(self, model: ArrayModel, program: Program) -> None:
+        self._program = program
+        variable_of = {cls: variable for variable, classes in enumerate(program.classes) for cls in classes}
+        gang_of = {cls: gang for gang in model.gangs.gangs for cls in gang.leaves[0].classes}
+        first_term, rows = program.terms.start, program.terms.values[:, 0]
+        owner = np.repeat(np.arange(len(program.upper)), np.diff(first_term))
+        self._members: list[list[int]] = []  # by group: its pending variables
+        starts = []
+        for total, quorum in pairwise(program.row_labels):
+            if total.kind == "starts":
+                classes = gang_of[quorum.subject[0]].leaves[0].classes
+                group, size = len(self._members), model.class_size[classes].sum()
+                self._members.append([variable_of[cls] for cls in classes])
+                for variable in owner[rows == total.first]:
+                    row = rows[first_term[variable] + 1]  # its row of `quorum`
+                    starts.append((variable, group, quorum.key, row - quorum.first, row, size))
+        table = np.array(starts, dtype=np.int64).reshape(-1, 6).T
+        self.variables, self._group, self._key, self._domain, self._quorum_row, self._size = table
+        self.finest_key = max(self._key.tolist(), key=lambda key: model.keys.sizes[key], default=0)
+
+    def usable_types(self, master: PatternMaster) -> Bools:
+        """Return the node types that a member of a gang may use in a master's tier."""
+        members = np.array([member for group in self._members for member in group], dtype=np.int64)
+        regions = np.unique(self._program.region[members[master.upper[members] > 0]])
+        return np.asarray(self._program.allowed[regions].any(axis=0))
+
+    def of_plan(self, patterns: Columns) -> Ints:
+        """Return how many gangs have members in some patterns."""
+        _, rows, amounts = patterns.entries(self._program)
+        n_members = -np.bincount(rows, amounts, len(self._program.limit))[self._quorum_row]
+        return np.asarray(np.ceil(n_members / self._size), dtype=np.int64)
+
+    def branch(
+        self,
+        master: PatternMaster,
+        freed: Columns,
+        fixed: Columns,
+        solve: Callable[[], bool],
+        random: np.random.Generator,
+    ) -> bool:
+        """Fix all starts of a restricted master, the nearly whole ones first; return whether that may gain.
+
+        Gangs with members on the `fixed` nodes stay. `solve` solves the master again, and returns whether it
+        is still cheaper than the plan.
+        """
+        domains = self._program.domain[:, freed.node_type]
+        has_free_node = (domains[self._key] == self._domain[:, None]).any(axis=1)
+        is_open = has_free_node & (self.of_plan(fixed) == 0) & (master.upper[self.variables] > 0)
+        counts = np.where(is_open, 0, self.of_plan(freed.joined(fixed)))
+        n_gangs = self._program.upper[self.variables]  # in each start's group
+        while True:
+            is_open &= np.bincount(self._group, counts)[self._group] < n_gangs
+            self._restrict(master, counts, is_open)
+            if not solve():
+                return False
+            if not is_open.any():
+                return True
+            values = np.where(is_open, master.free_values[self.variables], 0)
+            if values.max() < _NEGLIGIBLE:
+                is_open[:] = False
+                continue
+            chosen = np.flatnonzero(values >= _NEARLY_WHOLE)
+            if not len(chosen):
+                chosen = (values * (1 + _NOISE * random.random(len(values)))).argsort()[-1:]
+            for start in chosen[np.argsort(-values[chosen])]:  # the first ones may use up a group
+                n_left = n_gangs[start] - counts[self._group == self._group[start]].sum()
+                counts[start] = min(max(round(values[start]), 1), n_left)
+                is_open[start] = False
+
+    def _restrict(self, master: PatternMaster, counts: Ints, is_open: Bools) -> None:
+        """Fix the starts that are no longer open, and keep members out of the domains without a start."""
+        is_new = ~is_open & (master.upper[self.variables] > 0)
+        master.fix_variables(self.variables[is_new], counts[is_new].astype(float))
+        program, is_possible = self._program, is_open | (counts > 0)
+        variables, allowed = [], []
+        for group, first in zip(*np.unique(self._group, return_index=True), strict=True):
+            domains = self._domain[(self._group == group) & is_possible]
+            types, members = np.isin(program.domain[self._key[first]], domains), self._members[group]
+            variables += members
+            allowed.append(program.allowed[program.region[members]] & types)
+        master.restrict_nodes(np.array(variables), np.concatenate(allowed))

@@ -1,0 +1,55 @@
+"""Branching on the racks of gangs, in a neighbourhood of a plan."""
+
+import numpy as np
+import pytest
+from support.generators.variants import without_default_limits
+from support.runners.kernels import ensure_compiled, model_of
+
+import kubestow as ks
+from kubestow.instances.manifests import snapshot_of
+from kubestow.runtime.deadline import NEVER, Deadline
+from kubestow.runtime.work import metering
+from kubestow.solver.kernel import relaxation as relaxation_kernel
+from kubestow.solver.kernel import search as search_kernel
+from kubestow.solver.local.search import LocalSearch
+from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def first_solution(monkeypatch):
+    """Yield local search with a first solution, the relaxation, and the costs down to the most victims."""
+    monkeypatch.syspath_prepend(ks.__path__[0])  # the benchmarks are not installed
+    from benchmarks.gate.rounds import edge_cluster
+
+    model = model_of(without_default_limits(snapshot_of(edge_cluster(1, n_nodes=100))))
+    local = LocalSearch(model, ensure_compiled(search_kernel), seed=0)
+    relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
+    with metering():
+        local.construct(None, Deadline.after(0.5))
+        costs = local.best.costs[: model.costs.names.index("evicted[priority=1000,victim=10]") + 1]
+        while not relaxation.solved_master(costs[:-1]):
+            relaxation.improve(costs[:-1], costs[-1], local.best.assignment, Deadline.after(0.3))
+        yield local, relaxation, costs
+
+
+def test_members_of_a_gang_get_one_rack_and_the_plan_needs_fewer_victims(first_solution):
+    local, relaxation, costs = first_solution
+    model, master = local.model, relaxation.solved_master(costs[:-1])
+    for _ in range(5):
+        current = local.best.costs[: len(costs)]
+        if hint := relaxation.integer_programs.move_gangs(master, current, local.best.assignment, NEVER):
+            for gang in (gang for gang in model.gangs.gangs if gang.key):
+                nodes = hint.nodes[model.items_of(gang.leaves[0].classes)]
+                assert len(np.unique(model.keys.domains[gang.key][nodes[nodes >= 0]])) <= 1
+            local.adopt(hint, current, Deadline.after(0.3))
+    assert local.best.costs[: len(costs)] < costs
+
+
+def test_branching_leaves_the_shared_master_unchanged(first_solution):
+    local, relaxation, costs = first_solution
+    master = relaxation.solved_master(costs[:-1])
+    before = [each.copy() for each in (master.upper, master.row_limits, master.columns.pattern)]
+    relaxation.integer_programs.move_gangs(master, costs, local.best.assignment, NEVER)
+    assert all(map(np.array_equal, before, (master.upper, master.row_limits, master.columns.pattern)))
