@@ -63,9 +63,9 @@ def _handle_signals() -> None:
 
 
 def _run(command: Callable[[], object]) -> None:
-    from kubestow.commands.lazy_pandas import defer_pandas
+    from kubestow.commands.lazy_imports import defer_slow_imports
 
-    defer_pandas()
+    defer_slow_imports()
     try:
         if signal.getsignal(signal.SIGINT) is _stop:
             signal.signal(signal.SIGINT, signal.default_int_handler)

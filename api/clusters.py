@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from ..models.errors import KubestowError
 from ..models.extensions import ACTIVE
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, DEFAULT_RELEASE_NOTE, KubeVersion
+from ..models.lazy_dataclass import dataclass
 from ..models.notes import Note
 from ..models.plan_model import LoadOptions
 from ..models.snapshot import Snapshot

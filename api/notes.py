@@ -9,6 +9,7 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from ..models import uncreatable
 from ..models.conditions import (
     budget_conditions,
     conditions_of,
@@ -19,16 +20,14 @@ from ..models.conditions import (
 )
 from ..models.errors import InputError
 from ..models.extensions import ACTIVE, trust_notes
-from ..models.kubernetes import kai
+from ..models.kubernetes import kai_keys
 from ..models.kubernetes.gpu_sharing import KAI_MARKS, SHARE_CLAIM
-from ..models.lifecycle.controller_doubts import MIGRATION_MAY_FAIL
+from ..models.lifecycle import controller_doubts, rollouts
 from ..models.lifecycle.daemon_doubts import daemons_with_claims, namespaces_over_quota
 from ..models.lifecycle.daemons import belongs_to_node, is_daemon
 from ..models.lifecycle.owners import is_active, owner_key
-from ..models.lifecycle.rollouts import ROLLOUT_GATE, needs_rollout_gate
 from ..models.plan import Plan
 from ..models.plan_model import DocumentModel, PlanModel, VerdictCondition, versioned
-from ..models.uncreatable import creation_conditions, uncreated_pod_conditions
 from ..solver.failures import collected_notes
 
 if TYPE_CHECKING:
@@ -150,7 +149,7 @@ def conditions_for_new_nodes(snapshot: Snapshot, n_nodes: int = 0) -> Iterator[V
         or any(claim.name == SHARE_CLAIM for claim in pod.spec.resource_claims)
         if is_daemon(pod)
     }
-    marks = (*KAI_MARKS, *([kai.QUEUE] if snapshot.quotas else ()))
+    marks = (*KAI_MARKS, *([kai_keys.QUEUE] if snapshot.quotas else ()))
     for item in snapshot.daemon_sets:
         metadata = item.spec.template.metadata
         if any(key in metadata.labels or key in metadata.annotations for key in marks):
@@ -175,12 +174,14 @@ def conditions_for_scenario(snapshot: Snapshot, changed: ChangedCluster) -> Iter
         snapshot, [pod for pod in pods if pod.key in keys and pod.spec.node_name not in nodes]
     )
     after = changed.snapshot
-    yield from creation_conditions(after, {*changed.recreated, *changed.new_pods})
+    yield from uncreatable.creation_conditions(after, {*changed.recreated, *changed.new_pods})
     if changed.new_nodes:
         yield from conditions_for_new_nodes(after)
     for item in after.stateful_sets:
-        if (item.kind, item.key) in changed.rollouts and needs_rollout_gate(item, after.kube_version):
-            yield VerdictCondition(cause=ROLLOUT_GATE, pods=())
+        if (item.kind, item.key) in changed.rollouts and rollouts.needs_rollout_gate(
+            item, after.kube_version
+        ):
+            yield VerdictCondition(cause=rollouts.ROLLOUT_GATE, pods=())
 
 
 def conditions_for_moves(
@@ -193,16 +194,19 @@ def conditions_for_moves(
     conditions = conditions_for_answer(answer, snapshot)
     if isinstance(answer, Drain):
         if answer.verdict == "impossible":  # it stays so with more pods and PDBs, or if a migration fails
-            irrelevant = {MIGRATION_MAY_FAIL, *(item.cause for item in gap_conditions(snapshot, "pods"))}
+            irrelevant = {
+                controller_doubts.MIGRATION_MAY_FAIL,
+                *(item.cause for item in gap_conditions(snapshot, "pods")),
+            }
             conditions = tuple(item for item in conditions if item.cause not in irrelevant)
             return () if _has_certain_blocker(answer, snapshot, conditions) else conditions
         moved = {move.pod for stage in answer.stages for batch in stage.batches for move in batch.moves}
-        conditions += creation_conditions(snapshot, moved)
+        conditions += uncreatable.creation_conditions(snapshot, moved)
         return (*conditions, *(gap_conditions(snapshot, "budgets") if answer.moves else ()))
     return (
         *conditions,
-        *creation_conditions(snapshot, {move.pod for move in answer.optimal.moves}),
-        *(uncreated_pod_conditions(snapshot) if emptied_nodes(answer) else ()),
+        *uncreatable.creation_conditions(snapshot, {move.pod for move in answer.optimal.moves}),
+        *(uncreatable.uncreated_pod_conditions(snapshot) if emptied_nodes(answer) else ()),
         *budget_conditions(snapshot),
         *gap_conditions(snapshot, "storage"),  # pods without their volumes cannot move
         *(gap_conditions(snapshot, "budgets") if answer.optimal.moves else ()),

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
+from ..models.lazy_dataclass import dataclass
 from ..runtime.progress import ProgressListener, ignore_progress
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ keep `import kubestow` fast.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import fields, replace
 from functools import wraps
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 from weakref import WeakKeyDictionary
@@ -16,6 +16,7 @@ from pydantic import BaseModel
 
 from ..models.errors import KubestowError
 from ..models.extensions import ACTIVE, Extension
+from ..models.lazy_dataclass import dataclass
 from ..models.plan_model import DocumentModel, VerdictCondition
 from ..reports.terminal.view import EVERYTHING, View
 from .frames import Frame, frame

@@ -223,10 +223,11 @@ def _causes(
 
 def _solution(cluster: Cluster, solved: SolvedRound, topology: bool | str) -> Solution:
     """Wrap a finished plan; `topology` is as in `solve`."""
-    from ..reports.placement.domains import topology as by_domain
+    domains = None
+    if topology:
+        from ..reports.placement.domains import topology as by_domain
 
-    node_label = topology if isinstance(topology, str) else None
-    domains = by_domain(solved, node_label) if topology else None
+        domains = by_domain(solved, topology if isinstance(topology, str) else None)
     return made_from(Solution(with_notes_and_conditions(solved.plan, ()), domains), cluster)
 
 

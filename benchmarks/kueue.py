@@ -8,7 +8,7 @@ from random import Random
 from typing import Any
 
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.kubernetes.kueue import QUEUE
+from kubestow.models.kubernetes.kueue_keys import QUEUE
 
 from .methods import (
     WITHOUT_BASELINE_SOLVERS,

@@ -358,7 +358,7 @@ def source_groups(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> l
     meta = click.get_current_context().meta
     known: dict[tuple[str, ...], list[tuple[str, ...]]] = meta.setdefault(_GROUPS_KEY, {})
     if (key := tuple(arguments)) not in known:
-        known[key] = group_sources(arguments or catalogue.names()[:1])
+        known[key] = group_sources(arguments or [catalogue.DEFAULT])
     return known[key]
 
 

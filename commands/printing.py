@@ -11,12 +11,13 @@ from __future__ import annotations
 import shlex
 import sys
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
+from ..models.lazy_dataclass import dataclass
 from ..runtime.held_interrupts import holding_interrupts
 from ..runtime.memory import bulk_allocation
 from .help import RAW_ARGUMENTS_KEY, shared_option

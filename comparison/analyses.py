@@ -5,11 +5,12 @@ They are optional. One that misses the time limit is absent from the answer, and
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 from ..framework.rules.rights import is_held
+from ..models.lazy_dataclass import dataclass
 from ..runtime.interrupts import run_to_the_end
 from ..runtime.memory import collection_paused
 from ..solver.optional_steps import OptionalSteps, Steps

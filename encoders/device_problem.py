@@ -14,7 +14,7 @@ access. Pods and nodes are indices into the `Cluster`, and N is the number of no
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -25,6 +25,7 @@ from ..framework.dra.claims import MAX_RESULTS
 from ..framework.dra.extended import claim_for, device_backed_resources, served_resources
 from ..framework.dra.taints import tolerated
 from ..framework.rules.preemptor_priority import min_preemptor_priority
+from ..models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Container, Hashable

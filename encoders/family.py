@@ -7,10 +7,10 @@ pods on a node, split a round into independent components, and find the pods who
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..framework.definitions import names
+from ..models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence

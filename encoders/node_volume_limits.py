@@ -24,12 +24,12 @@ Source: kube-scheduler 1.34.1 plugins/nodevolumelimits/csi.go.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ..framework.definitions import names
 from ..framework.volumes.attachments import UNLIMITED, Attached, attachments_of
 from ..framework.volumes.pod_volumes import uses_of
+from ..models.lazy_dataclass import dataclass
 from .family import Family, Relation, lacks_filter
 from .linear import add_at_most
 from .terms import Terms

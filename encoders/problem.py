@@ -9,13 +9,14 @@ Pods and nodes are indices into the `Cluster`. In array shapes, N is the number 
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
 
 import numpy as np
 
 from ..framework.rules.victim_levels import charged_level
+from ..models.lazy_dataclass import dataclass
 from ..runtime.checkpoints import checkpoint
 from .label_groups import LabelGroups
 from .node_limits import LimitField, total_of
@@ -67,7 +68,7 @@ class PodClass:
     request: Ints
     checks_resources: bool
     mask: Bools
-    limit: LimitField = LimitField()  # noqa: RUF009 - a descriptor
+    limit: LimitField = LimitField()
     served_by_devices: dict[int, Bools] = field(default_factory=dict)
 
     @property

@@ -6,12 +6,13 @@ A quota covers its `retained` amount itself; only its usage above that counts fo
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from itertools import islice, product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..framework.index.quota_charges import charges_by_nodes, charges_on, is_charged
+from ..models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,7 +9,6 @@ a finished plan.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -17,6 +16,7 @@ import numpy as np
 
 from ..framework.rules.spread import eligible_nodes, spread_matches
 from ..models import tiers
+from ..models.lazy_dataclass import dataclass
 from ..outcomes.measures.skew import running_constraints
 from ..runtime.checkpoints import with_checkpoints
 from .terms import Terms

@@ -26,7 +26,7 @@ Source: KEP-895, KEP-3022, KEP-3094; kube-scheduler 1.34.1 podtopologyspread/fil
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
@@ -41,6 +41,7 @@ from ..framework.rules.spread import (
     hard_constraints,
     spread_matches,
 )
+from ..models.lazy_dataclass import dataclass
 from ..outcomes.spread_reach import highest_minima
 from .family import Family, Relation, Tie
 from .terms import Terms

@@ -24,7 +24,6 @@ Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -35,6 +34,7 @@ from ..framework.volumes.pod_volumes import uses_of
 from ..framework.volumes.provisioning import provisioning_verdicts
 from ..framework.volumes.unbound_volumes import VolumeRequirements, unbound_volumes_of
 from ..models.disjoint_sets import DisjointSets
+from ..models.lazy_dataclass import dataclass
 from .family import Family, Relation, Tie
 from .terms import Terms
 

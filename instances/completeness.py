@@ -11,7 +11,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from ..models.input_gaps import PARTIAL_DUMP, GapKind, InputGap, gap_of_unlisted, unlisted_cause
-from ..models.kubernetes.controllers import Namespace
 from ..models.kubernetes.custom import UnmodelledKind
 from ..models.kubernetes.kinds import KINDS
 from ..models.kubernetes.node import Node
@@ -19,7 +18,6 @@ from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import PriorityClass
 from ..models.kubernetes.snapshot_info import SnapshotInfo
-from ..models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim
 from ..models.lifecycle.daemons import belongs_to_node
 from ..models.lifecycle.owners import Owners, is_active
 from ..models.notes import first_few
@@ -162,16 +160,18 @@ def _stored_namespaces(objects: Objects) -> set[str]:
     """Return the names of the Namespaces that exist in the cluster and are not being deleted."""
     return {
         item.name
-        for item in objects.of(Namespace)
+        for item in objects.of_kind("Namespace")
         if item.metadata.uid and not item.metadata.deletion_timestamp
     }
 
 
 def _claim_namespaces(objects: Objects) -> set[str]:
     """Return the namespaces of bound volumes' claims that the input lacks, although it has other claims."""
-    if not objects.count(PersistentVolumeClaim):
+    if not objects.of_kind("PersistentVolumeClaim"):
         return set()
-    bound = (item.spec.claim_ref for item in objects.of(PersistentVolume) if item.status.phase == "Bound")
+    bound = (
+        item.spec.claim_ref for item in objects.of_kind("PersistentVolume") if item.status.phase == "Bound"
+    )
     return {
         claim.namespace
         for claim in bound
@@ -202,9 +202,9 @@ def _missing_pods(objects: Objects, pods: Sequence[Pod], owners: Owners) -> str:
 
 
 def _missing_storage(objects: Objects, running: Iterable[Pod]) -> str:
-    if objects.count(PersistentVolumeClaim):
-        is_bound = any(claim.status.phase == "Bound" for claim in objects.of(PersistentVolumeClaim))
-        lacks_volumes = is_bound and not objects.count(PersistentVolume)
+    if objects.of_kind("PersistentVolumeClaim"):
+        is_bound = any(claim.status.phase == "Bound" for claim in objects.of_kind("PersistentVolumeClaim"))
+        lacks_volumes = is_bound and not objects.of_kind("PersistentVolume")
         return "the input lacks the PersistentVolumes of bound claims" if lacks_volumes else ""
     if any(volume.persistent_volume_claim for pod in running for volume in pod.spec.volumes):
         return "the input lacks the PersistentVolumeClaims of running pods"
@@ -225,4 +225,4 @@ def _missing_budgets(objects: Objects) -> str:
 def _is_cluster_info_dump(objects: Objects) -> bool:
     """Whether the input has that command's lists: one of nodes, and these for each namespace."""
     lists = objects.evidence.lists
-    return 0 < lists["PodList"] == lists["ReplicationControllerList"] and not objects.count(Namespace)
+    return 0 < lists["PodList"] == lists["ReplicationControllerList"] and not objects.of_kind("Namespace")

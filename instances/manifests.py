@@ -22,10 +22,9 @@ from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass
 from ..models.kubernetes.snapshot_info import SnapshotInfo
+from ..models.lifecycle import new_volumes, pod_factory
 from ..models.lifecycle.adoption import adopted_pods
 from ..models.lifecycle.missing_claims import with_missing_claims
-from ..models.lifecycle.new_volumes import is_unsubmitted, with_new_volumes
-from ..models.lifecycle.pod_factory import with_new_pods
 from ..models.notes import Unmodelled, first_few
 from ..models.snapshot import OBJECT_FIELDS, Documents, Snapshot
 from ..runtime.memory import bulk_allocation, reading_input
@@ -33,7 +32,8 @@ from ..runtime.progress import ProgressListener, ignore_progress
 from .autoscalers import apply_minimums
 from .completeness import input_gaps, was_listed
 from .expand import expand_controllers, missing_claim_notes, owners_among, unexpanded_gaps
-from .other_schedulers.translate import translated
+from .other_schedulers import translate
+from .other_schedulers.signs import has_other_systems
 from .parsing.files import read_files
 from .parsing.objects import PROGRESS_INTERVAL, Objects
 from .written import can_read_again, with_documents, with_kept_documents
@@ -170,7 +170,7 @@ def _assemble(
         pods = tuple(adopted.get(pod.key, pod) for pod in pods)
     servers, kubelets = objects.reported_versions()
     release, release_note = detect_release(servers, kubelets)
-    stored: dict[str, Any] = {field: objects.of(model) for model, field in OBJECT_FIELDS.items()}
+    stored: dict[str, Any] = {field: objects.of_kind(kind) for kind, field in OBJECT_FIELDS.items()}
     stored.update(
         pods=pods,
         pod_disruption_budgets=fill_status(objects.of(PodDisruptionBudget), pods, owners, now),
@@ -206,14 +206,19 @@ def _assemble(
     rejections: list[str] = []
     claims = snapshot.persistent_volume_claims, snapshot.resource_claims
     if expand is not False:
-        new_claims = {claim.key for claim in snapshot.persistent_volume_claims if is_unsubmitted(claim)}
-        snapshot = with_new_volumes(replace(snapshot, pods=pods[:existing]), new_claims)
+        new_claims = {
+            claim.key for claim in snapshot.persistent_volume_claims if new_volumes.is_unsubmitted(claim)
+        }
+        snapshot = replace(snapshot, pods=pods[:existing])
+        if new_claims:
+            snapshot = new_volumes.with_new_volumes(snapshot, new_claims)
         snapshot, rejections = with_missing_claims(snapshot, only_new=expand is None)
     has_new_claims = claims != (snapshot.persistent_volume_claims, snapshot.resource_claims)
     if len(pods) > existing:
-        snapshot, rejected_pods = with_new_pods(snapshot, pods[existing:])
+        snapshot, rejected_pods = pod_factory.with_new_pods(snapshot, pods[existing:])
         rejections += rejected_pods
-    snapshot = translated(snapshot)
+    if has_other_systems(snapshot):
+        snapshot = translate.translated(snapshot)
     unexpanded = [] if expand else unexpanded_gaps(objects, (*snapshot.pods, *pods[existing:]))
     return replace(
         snapshot,
@@ -226,7 +231,7 @@ def _assemble(
         expanded=frozenset(pod.key for pod in pods[existing:]),
         is_expanded=has_new_claims or len(pods) > existing,
         notes=(
-            *snapshot.notes,
+            *dict.fromkeys(snapshot.notes),
             *(gap.cause for gap in unexpanded),
             *(() if expand else missing_claim_notes(snapshot)),
             *rejections,

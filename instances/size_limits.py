@@ -3,9 +3,9 @@
 from typing import Final
 
 from ..models.errors import InputError
-from ..models.kubernetes.controllers import DaemonSet, Job
+from ..models.kubernetes import controllers
 from ..models.kubernetes.meta import KubeObject
-from ..models.lifecycle.owners import Owners, PodOwner
+from ..models.lifecycle.owners import Owners
 from ..models.snapshot import Snapshot
 from ..models.validation import title
 
@@ -19,9 +19,14 @@ MAX_NODES: Final = 10_000
 
 def desired_pods(item: KubeObject) -> int:
     """Return how many pods a workload keeps at a time; 0 for other objects."""
-    if isinstance(item, Job):
+    if isinstance(item, controllers.Job):
         return 1 if item.spec.parallelism is None else item.spec.parallelism
-    return item.spec.replicas if isinstance(item, PodOwner) and not isinstance(item, Job | DaemonSet) else 0
+    return (
+        item.spec.replicas
+        if isinstance(item, controllers.PodOwner)
+        and not isinstance(item, controllers.Job | controllers.DaemonSet)
+        else 0
+    )
 
 
 def check_pod_limit(snapshot: Snapshot, file: str) -> None:

@@ -16,7 +16,7 @@ from .kubernetes.config import KubeSchedulerConfiguration
 from .kubernetes.eviction_webhooks import EvictionWebhook
 from .kubernetes.kube_version import KubeVersion
 from .kubernetes.queueing import UNQUEUED, Caveat
-from .lifecycle.controller_doubts import ControllerDoubts
+from .lifecycle import controller_doubts
 from .lifecycle.daemons import belongs_to_node
 from .lifecycle.missing_claims import CLAIMS_NOT_CREATED, pods_awaiting_claims
 from .lifecycle.os_doubts import OsDoubts
@@ -128,7 +128,7 @@ def deletion_conditions(
     """Return the conditions on what follows if running pods are `evicted`, or else lost with their nodes."""
     if not pods:
         return ()
-    rules, doubts = UnmodelledRules(snapshot), ControllerDoubts(snapshot)
+    rules, doubts = UnmodelledRules(snapshot), controller_doubts.ControllerDoubts(snapshot)
     pods_by_cause: dict[str, dict[str, None]] = {}
     for pod in pods:
         names = [*rules.names(pod, deleted=True), *(rules.budget_names(pod) if evicted else ())]

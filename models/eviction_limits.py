@@ -8,12 +8,13 @@ document stores the same limits as `Limits`; `document` and `from_document` conv
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 from typing import get_args
 
 from .errors import KubestowError
 from .kubernetes.label_selectors import CompiledSelector
+from .lazy_dataclass import dataclass
 from .plan import Disruption, DisruptionLimits, Limits, Plan, Rights
 from .selector_text import parse_selector
 from .validation.creation.names import label_name_error

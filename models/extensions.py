@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from contextlib import AbstractContextManager, contextmanager
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import wraps
 from typing import TYPE_CHECKING, Literal, ParamSpec, TypeVar
 from uuid import UUID, uuid4
 
 from .crash_sites import crash_message
 from .errors import ExtensionError, InternalError, is_interrupt
+from .lazy_dataclass import dataclass
 from .scoped import ScopedList
 
 if TYPE_CHECKING:

@@ -3,8 +3,9 @@
 The solver does not read this. It decides which answers are conditional, and how a later dump is scored.
 """
 
-from dataclasses import dataclass
 from typing import Literal
+
+from .lazy_dataclass import dataclass
 
 System = Literal["Kueue", "Volcano", "KAI", "Coscheduling"]
 FitCheck = Literal["quota", "domains", "hosts", "filters"]

@@ -1,7 +1,5 @@
 """The state of a node that a plan assumes, which is checked again before the plan is applied."""
 
-from __future__ import annotations
-
 from .plan_model import PlanModel
 
 

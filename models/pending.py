@@ -1,14 +1,10 @@
 """The parts of result documents that explain why pods stay pending."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any, Final, Literal
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, Literal
 
 from .fact_rules import FactRule
 from .plan_model import DocumentModel, PlanModel, SparseModel, VerdictCondition
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
 
 MAX_NAMES: Final = 3
 """The number of objects that a cause names."""
@@ -83,10 +79,10 @@ class Fact(SparseModel):
     rule: FactRule
     objects: tuple[str, ...] = ()
     values: dict[str, str | int] = {}
-    scope: Fact | None = None
-    also: tuple[Fact, ...] = ()
+    scope: "Fact | None" = None
+    also: tuple["Fact", ...] = ()
 
-    def tree(self) -> Iterator[Fact]:
+    def tree(self) -> Iterator["Fact"]:
         """Yield this fact and all its further ones."""
         yield self
         for further in self.also:

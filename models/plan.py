@@ -8,11 +8,9 @@ priority. *Greedy* is the reproduction of kube-scheduler, which serves as the ba
 `kubestow compare`, which contain plans, are defined here too.
 """
 
-from __future__ import annotations
-
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from itertools import groupby
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer
 
@@ -23,9 +21,6 @@ from .pending import PendingCause
 from .plan_model import DocumentModel, PlanModel, SparseModel
 from .plan_objects import PlanObjects
 from .search_point import SearchPoint
-
-if TYPE_CHECKING:
-    from collections.abc import Container, Iterable
 
 Sense = Literal["max", "min"]
 
@@ -250,7 +245,7 @@ class Exposure(PlanModel):
     workloads: tuple[ExposedWorkload, ...] = ()
 
     @classmethod
-    def of(cls, workloads: Iterable[ExposedWorkload]) -> Exposure:
+    def of(cls, workloads: Iterable[ExposedWorkload]) -> "Exposure":
         """Count some workloads, and list those on one node first."""
         listed = tuple(sorted(workloads, key=lambda each: (each.node is None, each.workload)))
         on_node, in_zone = sum(bool(each.node) for each in listed), sum(bool(each.zone) for each in listed)

@@ -1,7 +1,5 @@
 """Base classes of the documents that kubestow writes, and their format version."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import StrEnum
 from typing import Annotated, Any, ClassVar, Final

@@ -4,8 +4,6 @@ Besides names, API requests need pod UIDs, new claim statuses and the volume of 
 the input has none.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import SerializerFunctionWrapHandler, model_serializer

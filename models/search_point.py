@@ -1,7 +1,5 @@
 """A tier's best value so far (the incumbent) and its bound, at one time in the search (docs/output.md)."""
 
-from __future__ import annotations
-
 from .plan_model import PlanModel
 
 

@@ -7,54 +7,57 @@ nothing derived from them; derived numbers are in `framework.index.cluster`.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
 from functools import cached_property
-from typing import Final, get_args, get_origin, get_type_hints
+from typing import TYPE_CHECKING, Final
 
 from .eviction_limits import EvictionLimits
 from .imposed_rules import ImposedRule
 from .input_gaps import InputGap
-from .kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
 from .kubernetes.config import KubeSchedulerConfiguration
-from .kubernetes.controllers import (
-    DaemonSet,
-    Deployment,
-    Job,
-    Namespace,
-    ReplicaSet,
-    ReplicationController,
-    Service,
-    StatefulSet,
-)
 from .kubernetes.custom import CustomResource
 from .kubernetes.features import FeatureGates
+from .kubernetes.kind_names import KIND_MODULES
 from .kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
-from .kubernetes.meta import KubeObject
 from .kubernetes.node import Node
 from .kubernetes.pod import Pod, PodTemplateSpec
 from .kubernetes.pod_creators import PodCreator
 from .kubernetes.policy import PodDisruptionBudget
-from .kubernetes.resource_api import (
-    DeviceClass,
-    DeviceTaintRule,
-    ResourceClaim,
-    ResourceClaimTemplate,
-    ResourceSlice,
-)
 from .kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
-from .kubernetes.storage import (
-    CSIDriver,
-    CSINode,
-    CSIStorageCapacity,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    StorageClass,
-    VolumeAttachment,
-)
+from .lazy_dataclass import dataclass
 from .managed_jobs import ManagedJob
 from .name_patterns import NamePattern
 from .quota_tree import Quota
+
+if TYPE_CHECKING:
+    from .kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
+    from .kubernetes.controllers import (
+        DaemonSet,
+        Deployment,
+        Job,
+        Namespace,
+        ReplicaSet,
+        ReplicationController,
+        Service,
+        StatefulSet,
+    )
+    from .kubernetes.resource_api import (
+        DeviceClass,
+        DeviceTaintRule,
+        ResourceClaim,
+        ResourceClaimTemplate,
+        ResourceSlice,
+    )
+    from .kubernetes.storage import (
+        CSIDriver,
+        CSINode,
+        CSIStorageCapacity,
+        PersistentVolume,
+        PersistentVolumeClaim,
+        StorageClass,
+        VolumeAttachment,
+    )
 
 
 @dataclass(frozen=True, eq=False)
@@ -216,18 +219,11 @@ class Snapshot:
         return [self.pods[position] for position in sorted(positions - {-1})]
 
 
-def _object_fields() -> dict[type[KubeObject], str]:
-    """Find the fields of `Snapshot` whose type is `tuple[Kind, ...]` for a built-in kind."""
-    names = {}
-    for name, hint in get_type_hints(Snapshot).items():
-        if get_origin(hint) is tuple:
-            item_type = get_args(hint)[0]
-            if item_type not in (str, CustomResource, Quota, InputGap):
-                names[item_type] = name
-    return names
-
-
-OBJECT_FIELDS: Final[Mapping[type[KubeObject], str]] = _object_fields()
+OBJECT_FIELDS: Final[Mapping[str, str]] = {
+    kind: name
+    for name, hint in Snapshot.__annotations__.items()
+    if (kind := hint.removeprefix("tuple[").removesuffix(", ...]")) in KIND_MODULES
+}
 """The field of a snapshot that holds each built-in kind."""
 
 

@@ -7,9 +7,9 @@ priority together with its tiers, such as `scheduled[priority=100]`.
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from .lazy_dataclass import dataclass
 from .scoped import ScopedDict
 
 if TYPE_CHECKING:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import StrEnum
 from operator import le
 from typing import TYPE_CHECKING
 
+from ..models.lazy_dataclass import dataclass
 from ..models.plan import Tier
 from .measures.custom_tiers import reported_bound
 

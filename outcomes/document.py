@@ -37,7 +37,7 @@ from .measures.replicas import exposure_of
 from .measures.skew import domain_counts
 from .objective import ObjectiveVector, end_state
 from .objects import objects_of
-from .queues.conditions import with_queue_conditions
+from .queues import conditions as queue_conditions
 from .roles import with_roles
 
 if TYPE_CHECKING:
@@ -87,7 +87,9 @@ def build_plan(
         nodes={keys[i]: names[n] for i, n in outcome.placed.items()},
     )
     if scheduler == "optimal":
-        conditions = with_queue_conditions(conditions, cluster, outcome.placed, outcome.victims)
+        conditions = queue_conditions.with_queue_conditions(
+            conditions, cluster, outcome.placed, outcome.victims
+        )
     elif outcome.victims:
         preemptors = (cluster.pods[i].pod for i, victims in outcome.nominations.items() if victims)
         conditions += ranking_conditions(cluster.snapshot, preemptors)

@@ -11,7 +11,6 @@ victim's *guard* is the lowest priority that may violate its PDB (KEP-4664).
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ..framework.rules.budgets import budgets, charged_budgets
@@ -22,6 +21,7 @@ from ..framework.rules.victim_levels import charged_level, victim_priorities
 from ..framework.state.moves import Mark
 from ..framework.state.state import State
 from ..models import tiers
+from ..models.lazy_dataclass import dataclass
 from .apply import apply_moves
 from .budget_violations import Charge, simulate_evictions, violating_victims
 from .default_limits import exceeded_default_limit

@@ -18,7 +18,6 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -32,6 +31,7 @@ from ..framework.rules.queue_preemption import pods_with_queue_class
 from ..framework.rules.spread import count_matcher, eligible_nodes, group_key, hard_constraints
 from ..framework.state.nominations import pod_priorities
 from ..framework.state.state import State
+from ..models.lazy_dataclass import dataclass
 from ..runtime.checkpoints import checkpoint
 
 if TYPE_CHECKING:

@@ -7,8 +7,9 @@ may raise to abort the computation. Elsewhere, and in other threads, a checkpoin
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
 from typing import Final, TypeVar
+
+from ..models.lazy_dataclass import dataclass
 
 T = TypeVar("T")
 

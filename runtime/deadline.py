@@ -9,9 +9,9 @@ import math
 import time
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+from ..models.lazy_dataclass import dataclass
 from .checkpoints import checking
 from .progress import ignore_progress
 from .work import READING, charge, meter

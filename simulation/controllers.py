@@ -14,9 +14,11 @@ from functools import partial
 from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.budgets import is_healthy
 from ..models.kubernetes.controllers import (
+    OWNER_MODELS,
     DaemonSet,
     Deployment,
     Job,
+    PodOwner,
     ReplicaSet,
     StatefulSet,
 )
@@ -28,9 +30,7 @@ from ..models.lifecycle.daemon_sets import eligibility
 from ..models.lifecycle.daemons import is_daemon, target_node
 from ..models.lifecycle.new_claims import ephemeral_claims
 from ..models.lifecycle.owners import (
-    OWNER_MODELS,
     Owners,
-    PodOwner,
     keeps_revision,
     owned_by,
     owner_key,

@@ -37,14 +37,20 @@ from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ..models.lifecycle.owners import with_metadata, with_spec, with_status
-from ..models.snapshot import Snapshot
+from ..models.snapshot import OBJECT_FIELDS, Snapshot
 from .clock_reads import was_clock_read, watching_the_clock
 from .live_cluster import LiveCluster, LiveState
 from .shapes import Shapes
 from .slots import ShapeSlots, Slot, Slots
-from .snapshots import FIELDS, snapshot_of_store
+from .snapshots import snapshot_of_store
 
-_INDEXED: Final = frozenset(FIELDS) - {"Node", "Pod", "PodDisruptionBudget", "PriorityClass", *BUILT_IN_KINDS}
+_INDEXED: Final = frozenset(OBJECT_FIELDS) - {
+    "Node",
+    "Pod",
+    "PodDisruptionBudget",
+    "PriorityClass",
+    *BUILT_IN_KINDS,
+}
 """The kinds whose changes rebuild the index. Only a controller's selector matters, and it is immutable."""
 
 _MAX_UNUSED_CLASSES: Final = 1024

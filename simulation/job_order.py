@@ -5,7 +5,7 @@ Source: kubernetes-sigs/jobset pkg/controllers/{depends_on,startup_policy}.go.
 
 from collections import Counter
 
-from ..models.kubernetes import jobset, kueue
+from ..models.kubernetes import jobset, kueue_keys
 from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.owners import with_spec
@@ -15,7 +15,7 @@ def has_simulated_order(item: CustomWorkload) -> bool:
     """Whether a workload is a new JobSet outside Kueue whose waiting Jobs all have known dependencies."""
     waiting = [each for each in item.spec.reduced_pod_sets if each.waits_for]
     meta = item.metadata
-    is_managed = meta.uid or meta.controller or kueue.QUEUE in (*meta.labels, *meta.annotations)
+    is_managed = meta.uid or meta.controller or kueue_keys.QUEUE in (*meta.labels, *meta.annotations)
     return item.kind == "JobSet" and not is_managed and bool(waiting) and all(e.depends_on for e in waiting)
 
 

@@ -12,6 +12,7 @@ from typing import Final
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.admission_policies import ResourceQuota
 from ..models.kubernetes.budgets import is_healthy
+from ..models.kubernetes.controllers import OWNER_MODELS, PodOwner
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSpec, PodTemplateSpec
 from ..models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
@@ -19,15 +20,7 @@ from ..models.lifecycle.adoption import Adopters
 from ..models.lifecycle.daemons import is_daemon, target_node
 from ..models.lifecycle.new_claims import ephemeral_claims, with_volume_claims
 from ..models.lifecycle.new_volumes import NewVolumes
-from ..models.lifecycle.owners import (
-    OWNER_MODELS,
-    PodOwner,
-    is_built_in,
-    is_controller,
-    owned_by,
-    owner_key,
-    with_spec,
-)
+from ..models.lifecycle.owners import is_built_in, is_controller, owned_by, owner_key, with_spec
 from ..models.lifecycle.pod_factory import PodFactory, from_template
 from ..models.lifecycle.quotas import Quotas
 from ..models.lifecycle.revisions import resumes_rollout, rolled_back_pods, up_to_date_pods

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ..framework.index.group_names import group_name
 from ..models.kubernetes.annotations import QUEUE_POSITION
+from ..models.kubernetes.kinds import object_model
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import PodGroup
@@ -32,7 +33,9 @@ class RoundSnapshots:
         self._in_turns = in_turns
         self._delay = timedelta(microseconds=world.delays.cycle // 1000 if in_turns else 0)
         self._has_groups = world.gates.enabled("GenericWorkload")
-        self._stored = {name: world.objects.by_key(model) for model, name in OBJECT_FIELDS.items()}
+        self._stored = {
+            name: world.objects.by_key(object_model(kind)) for kind, name in OBJECT_FIELDS.items()
+        }
         del self._stored["pods"]
 
     def take(

@@ -3,21 +3,17 @@
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
-from typing import Any, Final
+from typing import Any
 
 from ..framework.events.objects import ObjectStore
+from ..models.kubernetes.kinds import object_model
 from ..models.kubernetes.meta import KubeObject
 from ..models.snapshot import OBJECT_FIELDS, Snapshot
-
-FIELDS: Final[dict[str, str]] = {
-    model.model_fields["kind"].default: name for model, name in OBJECT_FIELDS.items()
-}
-"""Maps each kind to the `Snapshot` field that holds its objects."""
 
 
 def objects_of(snapshot: Snapshot) -> Iterator[KubeObject]:
     """Yield all objects of a snapshot, kind by kind."""
-    for field in FIELDS.values():
+    for field in OBJECT_FIELDS.values():
         yield from getattr(snapshot, field)
 
 
@@ -34,6 +30,8 @@ def snapshot_of_store(objects: ObjectStore, base: Snapshot, now: datetime, **oth
         Snapshot fields to override.
     """
     fields: dict[str, Any] = {
-        name: tuple(objects.all(model)) for model, name in OBJECT_FIELDS.items() if name not in other
+        name: tuple(objects.all(object_model(kind)))
+        for kind, name in OBJECT_FIELDS.items()
+        if name not in other
     }
     return replace(base, now=now, **fields, **other)

@@ -21,12 +21,12 @@ from ..framework.queue.scheduling_queue import SchedulingQueue
 from ..models.errors import InputError
 from ..models.inputs.scenario import Scenario
 from ..models.kubernetes.admission_policies import LimitRange, RuntimeClass
-from ..models.kubernetes.controllers import Job
+from ..models.kubernetes.controllers import OWNER_MODELS, Job, PodOwner
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ..models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, is_built_in
+from ..models.lifecycle.owners import Owners, is_built_in
 from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
 from .agenda import Agenda

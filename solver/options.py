@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import TYPE_CHECKING
 
 from ..models.errors import OptionError
 from ..models.eviction_limits import EvictionLimits
+from ..models.lazy_dataclass import dataclass
 from ..models.search_methods import option_name, parse_methods
 from ..models.tiers import PREFERENCES
 from ..runtime.cpus import available_cpus

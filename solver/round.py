@@ -10,11 +10,12 @@ the replay always run to their end, so the search leaves time for them (`round_c
 from __future__ import annotations
 
 from contextlib import ExitStack, closing
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from ..framework.build import build_cluster
 from ..framework.rules.supported import require_supported
+from ..models.lazy_dataclass import dataclass
 from ..outcomes.document import bound_fields
 from ..outcomes.measures.soft_constraints import unmet_soft_constraints
 from ..runtime.deadline import NEVER, Deadline

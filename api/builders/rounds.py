@@ -12,6 +12,7 @@ from ...models.errors import KubestowError
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.controllers import Namespace
 from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.kinds import object_model
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.scheduling import PriorityClass
 from ...models.snapshot import OBJECT_FIELDS, Snapshot
@@ -31,7 +32,7 @@ _CONFIGURATION: Final = "KubeSchedulerConfiguration"
 FIELDS: Final[dict[type[KubeObject], str]] = {
     Namespace: "namespaces",
     PriorityClass: "priority_classes",
-    **OBJECT_FIELDS,
+    **{object_model(kind): name for kind, name in OBJECT_FIELDS.items()},
 }
 """The snapshot field of each kind, in manifest order."""
 

@@ -7,7 +7,6 @@ filters apply at each binding, but a ceiling holds for the final placement, what
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
@@ -17,6 +16,7 @@ from ...framework.definitions import names
 from ...framework.rules.affinity import existing_term_matches, incoming_term_matches, required_anti_affinity
 from ...framework.rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
 from ...models.certificate import NODE_RELAXATION
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.spread_reach import highest_minima
 from .partition import Partition
 

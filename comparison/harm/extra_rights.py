@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from contextlib import suppress
-from dataclasses import dataclass
 from itertools import product
 from typing import TYPE_CHECKING, Any, Final
 
@@ -20,6 +19,7 @@ from ...framework.index.caches import Dependency, cached
 from ...framework.rules.affinity_groups import term_matcher
 from ...framework.rules.queue_preemption import queue_class_of
 from ...framework.rules.rights import is_held, reach_of
+from ...models.lazy_dataclass import dataclass
 from ...models.plan import ExtraRight
 from ...outcomes.objective import evaluate_outcome
 from ...outcomes.rights.obstacles import needs_devices

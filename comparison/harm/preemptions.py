@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from ...framework.build import build_cluster
 from ...framework.state.moves import Bind, Leave, Mark
+from ...models.lazy_dataclass import dataclass
 from ...models.plan import BrokenGang
 from ...outcomes.device_allocations import read_allocations
 from ...outcomes.measures.running_gangs import broken_gangs

@@ -10,13 +10,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ...framework.dra.allocation_cache import FITS, AllocationCache
+from ...framework.dra.allocation_cache import AllocationCache
 from ...framework.dra.capacity import capacities, is_within
 from ...framework.dra.extended import device_backed_resources
 from ...framework.dra.index import device_index
 from ...framework.dra.pod_claims import UnusableClaimError
 from ...framework.dra.search import DOCUMENTED_RULES
 from ...framework.dra.taints import tolerated
+from ...framework.dra.verdicts import FITS
 from ...framework.index.caches import Dependency, cached
 from ...models.kubernetes.quantity import format_quantity
 from ...models.pending import MAX_NAMES, first_names

@@ -5,10 +5,11 @@ A *private* ResourceClaim is unallocated and belongs to one pending pod. Any oth
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING
 
 from ...framework.definitions import names
+from ...models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from ortools.sat.python import cp_model

@@ -5,9 +5,9 @@ A candidate is a node on which the preemptor would fit after some victims are ev
 Source: kube-scheduler 1.34.1 framework/preemption/preemption.go (pickOneNodeForPreemption).
 """
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ...models.lazy_dataclass import dataclass
 from .importance import microseconds
 
 if TYPE_CHECKING:

@@ -13,11 +13,12 @@ Pods (`i`) and nodes (`n`) are indices into the `Cluster`. N is the number of no
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, Final, Literal
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.default_plugins import POST_FILTER, PRE_FILTER

@@ -5,9 +5,9 @@ Only the other, *stateful* plugins run again.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..plugins.base import DomainFilter, FilterPlugin, StaticFilter
 

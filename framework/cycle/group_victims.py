@@ -9,12 +9,12 @@ Source: KEP-5710, "Workload-aware preemption"; KEP-6012, "Integration with workl
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached
 from ..rules.composites import Composite

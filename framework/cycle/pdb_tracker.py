@@ -14,10 +14,11 @@ Source: docs/model.md, "Limits on evictions".
 
 from collections.abc import Callable, Iterable
 from copy import copy
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from itertools import count
 from typing import TYPE_CHECKING
 
+from ...models.lazy_dataclass import dataclass
 from ..index.caches import Dependency, cached
 from ..rules.budgets import budgets, charged_budgets
 

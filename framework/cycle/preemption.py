@@ -17,7 +17,7 @@ pod, or a group of pods that can only be evicted together (`group_victims`).
 
 from collections import Counter
 from collections.abc import Callable, Collection
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Final, cast
@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Final, cast
 import numpy as np
 
 from ...models.errors import InternalError
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.message import fit_error

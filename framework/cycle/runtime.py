@@ -25,7 +25,7 @@ from ..definitions.names import BUILT_IN
 from ..definitions.plugin_reads import reads_only_node_rules, unrestricted_plugins
 from ..definitions.profile import Profile
 from ..definitions.status import SUCCESS, Code, Status
-from ..dra.allocation_cache import ERROR, FITS
+from ..dra.verdicts import ERROR, FITS
 from ..index.caches import Dependency, cached, recently_used
 from ..loops.active import loops_for
 from ..plugins import FACTORIES

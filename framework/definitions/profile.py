@@ -8,7 +8,7 @@ framework/runtime/framework.go (expandMultiPointPlugins, getScoreWeights).
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 from typing import Final, cast
 
@@ -23,6 +23,7 @@ from ...models.kubernetes.config import (
     PluginSet,
 )
 from ...models.kubernetes.features import FeatureGates
+from ...models.lazy_dataclass import dataclass
 from . import names
 from .default_plugins import (
     BIND,

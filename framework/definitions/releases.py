@@ -12,12 +12,13 @@ plugins' own files); for 1.38, the sources that docs/releases.md lists.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes.gpu_sharing import DRIVER_SUFFIX
 from ...models.kubernetes.kube_version import KubeVersion
+from ...models.lazy_dataclass import dataclass
 from . import names
 from .default_plugins import PLUGINS, RESERVE, SCORE
 from .workload_cycles import PROPOSAL, V1_36, V1_37

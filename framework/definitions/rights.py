@@ -7,9 +7,9 @@ a plan uses. The *workload cycle* is the algorithm for pod groups, which a relea
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final
 
+from ...models.lazy_dataclass import dataclass
 from .workload_cycles import PROPOSAL, V1_36, V1_37, WorkloadCycle
 
 

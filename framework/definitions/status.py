@@ -3,9 +3,10 @@
 Source: kube-scheduler 1.34.1 framework/interface.go.
 """
 
-from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final
+
+from ...models.lazy_dataclass import dataclass
 
 
 class Code(IntEnum):

@@ -10,8 +10,9 @@ Sources: KEP-5732; kube-scheduler 1.36.2 plugins/gangscheduling, eventhandlers.g
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final
+
+from ...models.lazy_dataclass import dataclass
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -5,20 +5,26 @@ This module also converts allocations from and to the API's objects and the trac
 Source: k8s.io/dynamic-resource-allocation/structured (createNodeSelector).
 """
 
-import uuid
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field
-from datetime import datetime, timedelta
-from fractions import Fraction
-from functools import lru_cache
-from typing import Any, Final, NamedTuple
+from __future__ import annotations
 
-from ...models.kubernetes import resource_api as api
+import uuid
+from dataclasses import field
+from datetime import datetime, timedelta
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
 from ...models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from ...models.kubernetes.quantity import format_quantity, parse_quantity
-from .capacity import Amounts
-from .claims import Alternative
+from ...models.lazy_dataclass import dataclass
 from .devices import Device, DeviceId, qualified
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping
+    from fractions import Fraction
+
+    from ...models.kubernetes import resource_api as api
+    from .capacity import Amounts
+    from .claims import Alternative
 
 _SHARE_ID_NAMESPACE: Final = uuid.UUID("6f6f8f9a-0d0e-5b0c-9d2b-0b9a3f1f2f10")
 _NAME: Final = "metadata.name"

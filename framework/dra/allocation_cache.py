@@ -24,20 +24,12 @@ from .inventory import Inventory
 from .plain_shares import plain_shares
 from .search import AllocatorOptions, InvalidPoolsError, SearchError, SearchTimeout, allocate
 from .selection import AllocatorError
+from .verdicts import ERROR, FITS, INVALID_POOL, NO_FIT, TIMEOUT
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from .state import ClaimState
-
-# The allocator's verdicts on a node. They are also the verdicts of the DynamicResources filter, which
-# reserves 2 for its own (`_ELSEWHERE`) and lists the status code of each in `DynamicResources.codes`.
-FITS: Final = 0
-NO_FIT: Final = 1
-TIMEOUT: Final = 3
-ERROR: Final = 4
-INVALID_POOL: Final = 5
-"""No allocation was found, and some of the node's pools are invalid."""
 
 NEVER: Final = -1
 """The version of a node for which nothing is cached."""

@@ -9,11 +9,17 @@ capacity's policy. Without a requested amount it consumes the policy's default, 
 Source: k8s.io/dynamic-resource-allocation/structured (consumable_capacity.go).
 """
 
-from collections.abc import Mapping
-from fractions import Fraction
+from __future__ import annotations
 
-from ...models.kubernetes import resource_api as api
+from fractions import Fraction
+from typing import TYPE_CHECKING
+
 from .devices import qualified
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...models.kubernetes import resource_api as api
 
 Amounts = dict[str, Fraction]
 """Amounts by the fully qualified name of their capacity."""

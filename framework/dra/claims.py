@@ -5,16 +5,22 @@ Claims with equal `spec.devices` share one `ClaimSpec`, so it does not contain t
 Source: resource.k8s.io/v1; k8s.io/dynamic-resource-allocation/structured (validateDeviceRequest).
 """
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
-from fractions import Fraction
-from typing import Any, Final
+from __future__ import annotations
+
+from dataclasses import field
+from typing import TYPE_CHECKING, Any, Final
 
 from ...models.kubernetes import resource_api as api
-from ...models.kubernetes.features import FeatureGates
+from ...models.lazy_dataclass import dataclass
 from .capacity import Amounts, UsageLimits, capacities, consumption
-from .devices import Device
 from .selection import AllocatorError, Selection, Selections
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from fractions import Fraction
+
+    from ...models.kubernetes.features import FeatureGates
+    from .devices import Device
 
 MAX_RESULTS: Final = 32
 """The largest number of devices that one claim can hold."""

@@ -10,13 +10,17 @@ tests or takes a device's counters in one subtraction. A field holds the free am
 Source: k8s.io/dynamic-resource-allocation/structured (allocator_experimental.go, pools_experimental.go).
 """
 
-from collections.abc import Hashable, Iterable, Mapping, Sequence
-from copy import copy
-from fractions import Fraction
-from math import gcd, lcm
-from typing import Final, NamedTuple
+from __future__ import annotations
 
-from ...models.kubernetes import resource_api as api
+from copy import copy
+from math import gcd, lcm
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable, Mapping, Sequence
+    from fractions import Fraction
+
+    from ...models.kubernetes import resource_api as api
 
 
 class CounterDemand(NamedTuple):
@@ -167,7 +171,7 @@ class Counters:
         """Return the packed amounts that a packed consumption leaves free."""
         return scope.layout.unused + self._added.get(scope, 0) - used
 
-    def without_limit(self, number: int) -> "Counters":
+    def without_limit(self, number: int) -> Counters:
         """Return a copy whose `free` has enough of one counter for all devices that consume it."""
         freed, scope = copy(self), self._scopes[number]
         # A device that one claim holds consumes the counter again if another gets it with `adminAccess`.

@@ -3,13 +3,19 @@
 Source: resource.k8s.io/v1; k8s.io/dynamic-resource-allocation/structured (pools_experimental.go).
 """
 
-from dataclasses import dataclass, field
-from fractions import Fraction
-from typing import Any, NamedTuple
+from __future__ import annotations
 
-from ...models.kubernetes import resource_api as api
-from ..definitions.arrays import Bools
+from dataclasses import field
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...models.lazy_dataclass import dataclass
 from .counters import NO_DEMAND, CounterDemand, CounterScope
+
+if TYPE_CHECKING:
+    from fractions import Fraction
+
+    from ...models.kubernetes import resource_api as api
+    from ..definitions.arrays import Bools
 
 
 class DeviceId(NamedTuple):
@@ -67,7 +73,7 @@ class Slice:
     spec: api.ResourceSliceSpec
     nodes: Bools | None
     scope: CounterScope
-    devices: tuple["Device", ...] = ()
+    devices: tuple[Device, ...] = ()
 
     @property
     def pool(self) -> PoolId:

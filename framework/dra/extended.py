@@ -10,18 +10,21 @@ scheduler creates an in-memory ResourceClaim for the pod, with one request per c
 Source: plugins/dynamicresources (extendeddynamicresources.go), plugins/noderesources/fit.go.
 """
 
-from collections.abc import Iterable, Mapping
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.resource_api import DeviceClaim, DeviceClass, DeviceRequest, ExactDeviceRequest
-from ..definitions.arrays import Bools
+from ...models.kubernetes import resource_api
 from ..index.caches import Dependency, cached
 from ..index.podinfo import EARLIEST
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ...models.kubernetes.pod import Pod
+    from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
 
 PREFIX: Final = "deviceclass.resource.kubernetes.io/"
@@ -29,7 +32,7 @@ IN_MEMORY: Final = "<extended-resources>"
 """The name that the claim has in error texts."""
 
 
-def class_by_resource(classes: Iterable[DeviceClass]) -> dict[str, str]:
+def class_by_resource(classes: Iterable[resource_api.DeviceClass]) -> dict[str, str]:
     """Return the DeviceClass of each resource; if several name the same resource, the newest wins."""
     # Later entries overwrite earlier ones, so the newest class comes last. The smallest name wins ties.
     listed = sorted(classes, key=lambda item: item.name, reverse=True)
@@ -42,7 +45,7 @@ def class_by_resource(classes: Iterable[DeviceClass]) -> dict[str, str]:
 
 
 @cached(Dependency.INPUT)
-def mapped_resources(cluster: "Cluster") -> Mapping[str, str]:
+def mapped_resources(cluster: Cluster) -> Mapping[str, str]:
     """Return the DeviceClass of each resource that maps to one; empty if the gate is off."""
     gates = cluster.gates
     if not (gates.enabled("DynamicResourceAllocation") and gates.enabled("DRAExtendedResource")):
@@ -51,7 +54,7 @@ def mapped_resources(cluster: "Cluster") -> Mapping[str, str]:
     return {name: by_resource[name] for name in cluster.resources if name in by_resource}
 
 
-def device_backed_resources(cluster: "Cluster", i: int) -> tuple[str, ...]:
+def device_backed_resources(cluster: Cluster, i: int) -> tuple[str, ...]:
     """Return the extended resources of pod i that map to a DeviceClass."""
     mapped = mapped_resources(cluster)
     if not mapped:
@@ -61,14 +64,14 @@ def device_backed_resources(cluster: "Cluster", i: int) -> tuple[str, ...]:
 
 
 @cached(Dependency.NODES)
-def nodes_with_allocatable(cluster: "Cluster", resource: str) -> Bools:
+def nodes_with_allocatable(cluster: Cluster, resource: str) -> Bools:
     """Return which nodes offer a resource themselves; bool[N], shared."""
     minimum = 0 if cluster.release.empty_offers else 1  # a node that does not list the resource gets -1
     amounts = [node.status.allocatable.get(resource, -1) for node in cluster.nodes]
     return np.array([amount >= minimum for amount in amounts], dtype=np.bool_)
 
 
-def served_resources(cluster: "Cluster", i: int, n: int) -> dict[str, str]:
+def served_resources(cluster: Cluster, i: int, n: int) -> dict[str, str]:
     """Return pod i's resources that need DRA devices on node n, each with its DeviceClass."""
     classes = mapped_resources(cluster)
     return {
@@ -78,7 +81,7 @@ def served_resources(cluster: "Cluster", i: int, n: int) -> dict[str, str]:
     }
 
 
-def claim_for(pod: Pod, resources: Mapping[str, str]) -> DeviceClaim:
+def claim_for(pod: Pod, resources: Mapping[str, str]) -> resource_api.DeviceClaim:
     """Return the in-memory claim for the given extended resources of a pod.
 
     Parameters
@@ -87,12 +90,16 @@ def claim_for(pod: Pod, resources: Mapping[str, str]) -> DeviceClaim:
     resources : mapping
         Resource to device class.
     """
-    requests: list[DeviceRequest] = []
+    requests: list[resource_api.DeviceRequest] = []
     for c, container in enumerate((*pod.spec.init_containers, *pod.spec.containers)):
         container_requests = container.resources.requests
         for r, name in enumerate(sorted(container_requests)):
             amount = container_requests[name]
             if name in resources and amount and amount.denominator == 1:
-                exactly = ExactDeviceRequest(device_class_name=resources[name], count=int(amount))
-                requests.append(DeviceRequest(name=f"container-{c}-request-{r}", exactly=exactly))
-    return DeviceClaim(requests=tuple(sorted(requests, key=lambda item: item.name)))
+                exactly = resource_api.ExactDeviceRequest(
+                    device_class_name=resources[name], count=int(amount)
+                )
+                requests.append(
+                    resource_api.DeviceRequest(name=f"container-{c}-request-{r}", exactly=exactly)
+                )
+    return resource_api.DeviceClaim(requests=tuple(sorted(requests, key=lambda item: item.name)))

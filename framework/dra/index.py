@@ -5,7 +5,8 @@
 so never if all claims belong to running pods.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from __future__ import annotations
+
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -14,9 +15,7 @@ import numpy as np
 
 from ...models.errors import InputError
 from ...models.kubernetes import resource_api as api
-from ...models.kubernetes.meta import KubeObject
 from ...models.validation.reading import versioned_path
-from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
 from ..index.node_selection import selector_mask
 from .allocation import Allocation, has_failed, read
@@ -29,6 +28,10 @@ from .selection import Selections, programs
 from .taints import apply_taints
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from ...models.kubernetes.meta import KubeObject
+    from ..definitions.arrays import Bools
     from ..definitions.profile import Profile
     from ..index.cluster import Cluster
 
@@ -53,7 +56,7 @@ class DeviceIndex:
         Whether the feature gates let pod groups have claims.
     """
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         snapshot, gates = cluster.snapshot, cluster.gates
         self.cluster = cluster
         self.claims = {claim.key: claim for claim in snapshot.resource_claims}
@@ -207,7 +210,7 @@ class DeviceIndex:
         has_claims = bool(self.cluster.pods[i].pod.spec.resource_claims)
         return has_claims and profile is not None and profile.requires_allocated_claims
 
-    def _profile(self, i: int) -> "Profile | None":
+    def _profile(self, i: int) -> Profile | None:
         """Return the profile of pod i; None if no scheduler here is responsible for it."""
         return self.cluster.profiles.get(self.cluster.pods[i].scheduler)
 
@@ -322,13 +325,13 @@ def _in_requests(
             yield f"{field_path}.firstAvailable[{k}]", alternative.selectors
 
 
-def device_index(cluster: "Cluster") -> DeviceIndex | None:
+def device_index(cluster: Cluster) -> DeviceIndex | None:
     """Return the device index of a cluster; None if it uses no devices or the gate is off."""
     return _device_index(cluster) if _uses_devices(cluster) else None
 
 
 @cached(Dependency.PODS)
-def _uses_devices(cluster: "Cluster") -> bool:
+def _uses_devices(cluster: Cluster) -> bool:
     snapshot = cluster.snapshot
     if not cluster.gates.enabled("DynamicResourceAllocation"):
         return False
@@ -337,11 +340,11 @@ def _uses_devices(cluster: "Cluster") -> bool:
 
 
 @cached(Dependency.NODES | Dependency.PODS)
-def _device_index(cluster: "Cluster") -> DeviceIndex:
+def _device_index(cluster: Cluster) -> DeviceIndex:
     return DeviceIndex(cluster)
 
 
 @cached(Dependency.INPUT)
-def claim_keys(cluster: "Cluster") -> tuple[str, ...]:
+def claim_keys(cluster: Cluster) -> tuple[str, ...]:
     """Return the keys of the ResourceClaims in input order. Plan steps refer to claims by this index."""
     return tuple(c.key for c in cluster.snapshot.resource_claims)

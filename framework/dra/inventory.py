@@ -8,22 +8,25 @@ which holds the pools of one node. A *counter slice* has counters but no devices
 Source: k8s.io/dynamic-resource-allocation/structured (pools_experimental.go).
 """
 
-from collections.abc import Iterator
+from __future__ import annotations
+
 from functools import cached_property
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from ...models.kubernetes import resource_api as api
 from ...runtime.memory import bulk_allocation
-from ..definitions.arrays import Bools, Ints
 from ..index.node_selection import selector_mask
 from .counters import Counters, CounterScope
 from .devices import Attribute, Device, DeviceId, PoolId, Slice, View, qualified
 from .pools import VisiblePools, WholePools, by_pool
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ...models.kubernetes import resource_api as api
+    from ..definitions.arrays import Bools, Ints
     from ..index.cluster import Cluster
 
 
@@ -59,7 +62,7 @@ class Inventory:
         Why pools cannot be determined (an unparsable node selector); empty otherwise.
     """
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._partitions_enabled = cluster.gates.enabled("DRAPartitionableDevices")
         self._binding_conditions_enabled = cluster.gates.enabled("DRADeviceBindingConditions")

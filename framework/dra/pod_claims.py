@@ -6,13 +6,18 @@ Source: k8s.io/dynamic-resource-allocation/resourceclaim/claim.go; plugins/dynam
 (foreachPodResourceClaim); KEP-5729 for the claims of a pod group.
 """
 
-from collections.abc import Mapping
-from typing import NamedTuple
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...models.kubernetes.annotations import EXTENDED_RESOURCE_CLAIM
-from ...models.kubernetes.pod import Pod, PodResourceClaim
-from ...models.kubernetes.resource_api import ResourceClaim
-from ...models.kubernetes.scheduling import PodGroup
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...models.kubernetes.pod import Pod, PodResourceClaim
+    from ...models.kubernetes.resource_api import ResourceClaim
+    from ...models.kubernetes.scheduling import PodGroup
 
 
 class PodClaim(NamedTuple):

@@ -9,7 +9,8 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from .allocation import allocation_from_picks
-from .allocation_cache import ERROR, FITS, NEVER, AllocationCache
+from .allocation_cache import NEVER, AllocationCache
+from .verdicts import ERROR, FITS
 
 if TYPE_CHECKING:
     from .state import ClaimState

@@ -6,14 +6,19 @@ Each distinct expression is compiled once and evaluated once per distinct value 
 Source: k8s.io/dynamic-resource-allocation/structured (selectorsMatch).
 """
 
-from collections.abc import Hashable, Mapping, Sequence
-from typing import Any, NamedTuple
+from __future__ import annotations
 
-from ...models.kubernetes import resource_api as api
+from typing import TYPE_CHECKING, Any, NamedTuple
+
 from ...models.kubernetes.semver import parse_version
 from .cel.program import DeviceValues, EvaluationError, Program, attributes_of, compiled, device_values
 from .cel.values import pack_quantity, pack_version
 from .devices import Device, qualified
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Mapping, Sequence
+
+    from ...models.kubernetes import resource_api as api
 
 
 class AllocatorError(NamedTuple):
@@ -59,7 +64,7 @@ class Selection:
     def __init__(
         self,
         number: int,
-        values: "ContentValues",
+        values: ContentValues,
         class_name: str,
         class_programs: Sequence[Program],
         request_programs: Sequence[Program],

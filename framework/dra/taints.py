@@ -3,12 +3,14 @@
 Source: k8s.io/dynamic-resource-allocation/resourceclaim (ToleratesTaint), resourceslice/tracker.
 """
 
-from collections.abc import Iterable
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Final
 
-from ...models.kubernetes import resource_api as api
-
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ...models.kubernetes import resource_api as api
     from .devices import Device
     from .selection import Selections
 
@@ -35,7 +37,7 @@ def tolerated(taints: Iterable[api.DeviceTaint], tolerations: tuple[api.DeviceTo
 
 
 def apply_taints(
-    devices: Iterable["Device"], rules: Iterable[api.DeviceTaintRule], selections: "Selections"
+    devices: Iterable[Device], rules: Iterable[api.DeviceTaintRule], selections: Selections
 ) -> None:
     """Give every device its repelling taints: its own, then those of the rules that name it."""
     rules = [rule for rule in rules if repels(rule.spec.taint) and rule.spec.device_selector is not None]
@@ -47,7 +49,7 @@ def apply_taints(
         device.taints = device_taints + rule_taints
 
 
-def _selects(rule: api.DeviceTaintRuleSpec, device: "Device", selections: "Selections") -> bool:
+def _selects(rule: api.DeviceTaintRuleSpec, device: Device, selections: Selections) -> bool:
     """Whether a rule selects a device. A selector that fails on the device does not select it."""
     selector = rule.device_selector
     assert selector is not None

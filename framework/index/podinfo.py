@@ -6,7 +6,7 @@ kube-scheduler assumes, for scoring only, if a container requests none.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import fields
 from datetime import UTC, datetime
 from operator import attrgetter
 from typing import Final
@@ -21,6 +21,7 @@ from ...models.kubernetes.requests import (
     running_scoring_requests,
     scoring_requests,
 )
+from ...models.lazy_dataclass import dataclass
 from .affinity import PodTerms
 from .ports import HostPort
 

@@ -4,12 +4,13 @@ Upstream reports only "Insufficient cpu"; users also need the amount to fix the 
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.kubernetes.label_selectors import CompiledSelector, Requirement
 from ...models.kubernetes.quantity import format_quantity
+from ...models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from ...models.kubernetes.node import Taint

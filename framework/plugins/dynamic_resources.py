@@ -18,26 +18,18 @@ Source: kube-scheduler plugins/dynamicresources (dynamicresources.go, extendeddy
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 
 from ...models.kubernetes.config import PluginArgs
 from ...models.kubernetes.quantity import format_quantity
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
 from ..dra.allocation import Allocation, allocation_from_picks
-from ..dra.allocation_cache import (
-    ERROR,
-    FITS,
-    INVALID_POOL,
-    NO_FIT,
-    TIMEOUT,
-    AllocationCache,
-    AllocatorResult,
-)
+from ..dra.allocation_cache import AllocationCache, AllocatorResult
 from ..dra.claims import ClaimSpec
 from ..dra.extended import (
     IN_MEMORY,
@@ -50,6 +42,7 @@ from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import UnusableClaimError
 from ..dra.repeated_allocation import RepeatedAllocation
 from ..dra.search import AllocatorOptions
+from ..dra.verdicts import ERROR, FITS, INVALID_POOL, NO_FIT, TIMEOUT
 from ..index.shortfalls import Shortfall
 from .base import FilterPlugin, ScorePlugin, Verdicts, default_normalize
 

@@ -18,12 +18,13 @@ Source: kube-scheduler 1.34.1 plugins/interpodaffinity (filtering.go, scoring.go
 """
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, ClassVar, Final, cast
 
 import numpy as np
 
 from ...models.kubernetes.config import InterPodAffinityArgs, PluginArgs
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..definitions.domains import Domains

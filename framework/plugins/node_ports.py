@@ -7,11 +7,11 @@ and removes other pods (`j`).
 Source: kube-scheduler 1.34.1 plugins/nodeports.
 """
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Final
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..definitions.status import Code

@@ -13,7 +13,6 @@ most_allocated.go, requested_to_capacity_ratio.go).
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, ClassVar, Final, cast
 
@@ -22,6 +21,7 @@ import numpy as np
 from ...models.errors import KubestowError
 from ...models.kubernetes.config import NodeResourcesFitArgs, PluginArgs, UtilizationShapePoint
 from ...models.kubernetes.requests import is_extended_resource
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code

@@ -26,12 +26,12 @@ Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass
 from functools import reduce
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.status import Code
 from ..index.caches import Dependency, cached

@@ -20,13 +20,13 @@ Source: kube-scheduler 1.34.1 plugins/podtopologyspread (filtering.go, scoring.g
 """
 
 import math
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.config import PluginArgs
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.domains import Bins, Domains

@@ -8,11 +8,11 @@ passes, and otherwise selects a reason. A *fork* is the filter's data for one no
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ...models.quota_tree import QuotaUsage
 from ..definitions import names
 from ..definitions.arrays import Ints

@@ -10,11 +10,11 @@ and removes other pods (`j`).
 Source: kube-scheduler 1.34.1 plugins/volumerestrictions.
 """
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Final
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Bools
 from ..definitions.status import Code, Status

@@ -7,10 +7,11 @@ Terms that differ only in their `NotIn` requirements, as those of `mismatchLabel
 pod matches nearly all terms of a family or none, so it is checked against the family, minus its exceptions.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, Literal
 
 from ...models.kubernetes.label_index import SelectorIndex
+from ...models.lazy_dataclass import dataclass
 from ..index.affinity import AffinityTerm
 from ..index.caches import Dependency, cached
 from ..index.matchers import Matcher

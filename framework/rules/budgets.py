@@ -7,11 +7,11 @@ From 1.38, preemption selects pods as the Eviction API does (`Release.empty_sele
 Source: kube-scheduler 1.34.1 plugins/defaultpreemption/default_preemption.go (filterPodsWithPDBViolation).
 """
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.label_index import SelectorIndex
 from ...models.kubernetes.label_selectors import CompiledSelector
+from ...models.lazy_dataclass import dataclass
 from ..index.caches import Dependency, cached
 
 if TYPE_CHECKING:

@@ -11,9 +11,9 @@ Sources: KEP-6012; docs/reference/groups.md.
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ...models.lazy_dataclass import dataclass
 from ..definitions.workload_cycles import V1_37
 from ..index.caches import Dependency, cached
 from .groups import Group, group_of, groups, is_evicted_whole, required_keys

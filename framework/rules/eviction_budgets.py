@@ -13,11 +13,11 @@ Source: kubernetes pkg/registry/core/pod/storage/eviction.go.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.label_index import SelectorIndex
+from ...models.lazy_dataclass import dataclass
 from ...models.lifecycle.eviction import disruptions_allowed, needs_disruption
 from ..index.caches import Dependency, cached
 

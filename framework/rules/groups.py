@@ -17,11 +17,12 @@ Sources: KEP-4671, KEP-5832, KEP-5732, KEP-5710, KEP-6012; kube-scheduler plugin
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ...models.draft_rules import preemption_policy_error
 from ...models.kubernetes.scheduling import GroupSpec, PodGroupSpec, TopologyConstraint
+from ...models.lazy_dataclass import dataclass
 from ..definitions.workload_cycles import V1_37, WorkloadCycle
 from ..index.caches import Dependency, cached
 from ..index.group_names import GroupName, group_name

@@ -13,12 +13,12 @@ plugins/gangscheduling (1.37).
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.kubernetes.features import SINCE, FeatureGates
 from ...models.kubernetes.kube_version import KubeVersion
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PodGroupSpec
+from ...models.lazy_dataclass import dataclass
 from ...models.snapshot import Snapshot
 from ..definitions.releases import RELEASES, Release
 from ..index.caches import Dependency, cached

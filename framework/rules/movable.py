@@ -16,11 +16,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Literal, get_args
 
 from ...models.kubernetes.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
-from ...models.kubernetes.controllers import Job
+from ...models.kubernetes.controllers import Job, PodOwner
 from ...models.lifecycle.daemons import DeletedWithNode, why_deleted_with_node
 from ...models.lifecycle.eviction import ignores_budgets
 from ...models.lifecycle.jobs import failing_jobs, retries_left
-from ...models.lifecycle.owners import PodOwner, once_per_workload, owner_key
+from ...models.lifecycle.owners import once_per_workload, owner_key
 from ...models.lifecycle.pod_factory import PodFactory
 from ...models.lifecycle.restarts import Restarts, restarts_of
 from ...models.lifecycle.unreplaced import finished_queue_workers, unready_predecessors

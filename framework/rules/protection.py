@@ -8,6 +8,7 @@ from __future__ import annotations
 from itertools import product
 from typing import TYPE_CHECKING
 
+from ...models.kubernetes import karpenter
 from ...models.kubernetes.annotations import (
     DO_NOT_DISRUPT,
     SAFE_LOCAL_VOLUMES,
@@ -15,7 +16,6 @@ from ...models.kubernetes.annotations import (
     SCALE_DOWN_DISABLED,
 )
 from ...models.kubernetes.base import parse_duration
-from ...models.kubernetes.karpenter import NODE_POOL, NodePool
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.daemons import belongs_to_node, is_daemon, keeps_node_in_use
 from ...models.lifecycle.node_states import node_roles
@@ -80,12 +80,12 @@ def protected_nodes(snapshot: Snapshot, options: MoveOptions) -> dict[str, str]:
 
 def _protected_by_pools(snapshot: Snapshot) -> dict[str, str]:
     """Return the nodes whose Karpenter NodePool forbids their removal, each with the reason."""
-    pools = {item.name: item for item in snapshot.custom_resources if isinstance(item, NodePool)}
+    pools = {item.name: item for item in snapshot.custom_resources if isinstance(item, karpenter.NodePool)}
     kinds = KindTable(snapshot.custom_resources)
     used = {pod.spec.node_name for pod in snapshot.pods if pools and keeps_node_in_use(pod, kinds)}
     reasons = {}
     for node in snapshot.nodes:
-        pool = pools.get(node.metadata.labels.get(NODE_POOL, ""))
+        pool = pools.get(node.metadata.labels.get(karpenter.NODE_POOL, ""))
         if pool is not None and (reason := pool.protection(empty=node.name not in used)):
             reasons[node.name] = f"its NodePool {pool.name} {reason}"
     return reasons

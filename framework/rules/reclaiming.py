@@ -11,10 +11,10 @@ Source: kueue pkg/scheduler/preemption/classical, `candidateIsValid`.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...models.kubernetes.queueing import UNQUEUED
+from ...models.lazy_dataclass import dataclass
 from ...models.quota_tree import QuotaUsage
 from ..index.caches import Dependency, cached
 from ..index.quota_charges import charges_on, is_charged

@@ -7,13 +7,13 @@ Source: kube-scheduler 1.34.1 plugins/noderesources/resource_allocation.go.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.config import ResourceSpec
+from ...models.lazy_dataclass import dataclass
 from ..definitions.arrays import Bools, Ints
 from ..definitions.resources import CPU, EPHEMERAL_STORAGE, MEMORY, Rows, rows_of, submatrix
 from ..index.caches import Dependency, cached

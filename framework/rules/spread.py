@@ -10,7 +10,6 @@ KEP-3094, KEP-3243, KEP-3990.
 """
 
 from collections.abc import Hashable
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 import numpy as np
@@ -19,6 +18,7 @@ from ...models.kubernetes.config import PodTopologySpreadArgs
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.label_selectors import CompiledSelector, Requirement
 from ...models.kubernetes.pod import Pod, PodSpec, TopologySpreadConstraint
+from ...models.lazy_dataclass import dataclass
 from ..definitions import names
 from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached

@@ -18,12 +18,13 @@ are indices into the `Cluster`.
 """
 
 from collections.abc import Collection, Hashable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ...models.kubernetes.annotations import RETRIED
+from ...models.lazy_dataclass import dataclass
 from ...runtime.memory import bulk_allocation, collect_young
 from ...runtime.progress import ProgressListener, ignore_progress
 from ..cycle.cycle import Cycle, apply, schedule_one

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.kueue import WORKLOAD
+from ...models.kubernetes.kueue_keys import WORKLOAD
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.short_names import is_name_of_kind
 from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS

@@ -12,11 +12,11 @@ backend/queue/scheduling_queue.go (nominatedPodToInfo) for pods in flight.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached, recently_used
 from .dirty_nodes import DirtyNodes

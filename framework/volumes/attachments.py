@@ -8,6 +8,8 @@ A driver whose CSIDriver says `preventPodSchedulingIfMissing` must be on the nod
 Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 """
 
+from __future__ import annotations
+
 from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -15,14 +17,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...models.kubernetes.csi_migration import PLUGINS
-from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim
-from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached
 from .migration import counts_on, handle_of, plugin_of
 from .pod_volumes import belongs_to, uses_of
 from .storage import storage_of
 
 if TYPE_CHECKING:
+    from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim
+    from ..definitions.arrays import Bools, Ints
     from ..index.cluster import Cluster
 
 UNLIMITED: Final = np.iinfo(np.int64).max
@@ -97,7 +99,7 @@ class Attachments:
         Driver to node to the handles that VolumeAttachment objects name.
     """
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         snapshot = cluster.snapshot
         self._cluster = cluster
         self._storage = storage_of(cluster)
@@ -119,9 +121,9 @@ class Attachments:
         self._limited_by_pod: dict[int, tuple[Attached, ...]] = {}
         self._split_by_pod: dict[int, PodAttachments] = {}
 
-    def adopt(self, other: "Attachments") -> None:
+    def adopt(self, other: Attachments) -> None:
         """Reuse what is known of the pods of a cluster with the same storage, whose pods come first here."""
-        self._limited_by_pod.update(other._limited_by_pod)  # noqa: SLF001
+        self._limited_by_pod.update(other._limited_by_pod)
 
     def _read_limits(self) -> dict[str, Ints]:
         """Return the limits of each driver for which some CSINode states one."""
@@ -291,6 +293,6 @@ def _has_driver(node: CSINode, driver: str) -> bool:
 
 
 @cached(Dependency.STRUCTURE, any_queue=True)
-def attachments_of(cluster: "Cluster") -> Attachments:
+def attachments_of(cluster: Cluster) -> Attachments:
     """Return the volume limits of a cluster's nodes and the volumes of its pods."""
     return Attachments(cluster)

@@ -11,7 +11,6 @@ Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go (FindPodVolumes).
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import reduce
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -19,6 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ...models.lazy_dataclass import dataclass
 from ..index.caches import Dependency, cached
 from .assumed import AssumedBindings, FreeVolumes
 from .claims import ANY_NODE, MISSING, PodClaims, Unbound, claims_of

@@ -5,15 +5,15 @@ A claim is already bound, or will be bound when the pod is placed, or makes the 
 Source: kube-scheduler 1.34.1 plugins/volumebinding: podHasPVCs and GetPodVolumeClaims.
 """
 
-from dataclasses import dataclass
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ...models.kubernetes.annotations import SELECTED_NODE
 from ...models.kubernetes.csi_migration import PLUGINS
-from ...models.kubernetes.storage import PersistentVolumeClaim
-from ..definitions.arrays import Bools
+from ...models.lazy_dataclass import dataclass
 from ..index.caches import Dependency, cached
 from .attachments import attachments_of
 from .migration import announces, plugin_of, translated_affinity
@@ -22,6 +22,8 @@ from .storage import is_bound, reachable, storage_of
 from .unbound_volumes import VolumeRequirements, requirements_of, unbound_volumes_of
 
 if TYPE_CHECKING:
+    from ...models.kubernetes.storage import PersistentVolumeClaim
+    from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
     from ..index.podinfo import PodInfo
 
@@ -84,7 +86,7 @@ class Claims:
     storage : Storage
     """
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self.storage = storage_of(cluster)
         self._of_pod: dict[int, PodClaims | None] = {}
@@ -115,7 +117,7 @@ class Claims:
             self._accessible[v] = mask
         return mask
 
-    def _read(self, info: "PodInfo", uses: tuple[ClaimUse, ...]) -> PodClaims:
+    def _read(self, info: PodInfo, uses: tuple[ClaimUse, ...]) -> PodClaims:
         """Look up a pod's claims; the first unusable one rejects the pod with kube-scheduler's message."""
         claims: list[PersistentVolumeClaim] = []
         for use in uses:
@@ -163,7 +165,7 @@ class Claims:
 
 
 @cached(Dependency.STRUCTURE, any_queue=True)
-def claims_of(cluster: "Cluster") -> Claims:
+def claims_of(cluster: Cluster) -> Claims:
     """Return the claims of a cluster's pods."""
     return Claims(cluster)
 

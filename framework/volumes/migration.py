@@ -7,8 +7,10 @@ Sources: csi-translation-lib plugins (aws_ebs.go, gce_pd.go, azure_disk.go, open
 in_tree_volume.go); kube-scheduler 1.34.1 plugins/nodevolumelimits/utils.go, plugins/volumebinding/binder.go.
 """
 
+from __future__ import annotations
+
 import re
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes.annotations import MIGRATED_PLUGINS
 from ...models.kubernetes.csi_migration import PLUGINS
@@ -20,8 +22,10 @@ from ...models.kubernetes.label_selectors import (
     requirement,
 )
 from ...models.kubernetes.node import ZONE
-from ...models.kubernetes.storage import CSINode, PersistentVolume
-from ...models.kubernetes.volumes import InTreeSources
+
+if TYPE_CHECKING:
+    from ...models.kubernetes.storage import CSINode, PersistentVolume
+    from ...models.kubernetes.volumes import InTreeSources
 
 REGION: Final = "topology.kubernetes.io/region"
 OLD_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"

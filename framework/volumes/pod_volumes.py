@@ -3,15 +3,14 @@
 Source: component-helpers storage/ephemeral/ephemeral.go for the claims of ephemeral volumes.
 """
 
-from dataclasses import dataclass
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from ...models.kubernetes.csi_migration import PLUGINS
-from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.storage import PersistentVolumeClaim
-from ..definitions.arrays import Bools, Ints
+from ...models.lazy_dataclass import dataclass
 from ..index.caches import Dependency, cached
 from .disks import Disk, disks
 from .migration import handle_of, plugin_of
@@ -19,6 +18,9 @@ from .migration import handle_of, plugin_of
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from ...models.kubernetes.pod import Pod
+    from ...models.kubernetes.storage import PersistentVolumeClaim
+    from ..definitions.arrays import Bools, Ints
     from ..index.cluster import Cluster
     from ..index.podinfo import PodInfo
 
@@ -69,7 +71,7 @@ class VolumeUses:
         Claim's key to the pods that use it, each once.
     """
 
-    def __init__(self, infos: "Iterable[PodInfo]", earlier: "VolumeUses | None" = None) -> None:
+    def __init__(self, infos: Iterable[PodInfo], earlier: VolumeUses | None = None) -> None:
         self.pods: dict[int, PodVolumes] = dict(earlier.pods) if earlier else {}
         self.users: dict[str, tuple[int, ...]] = dict(earlier.users) if earlier else {}
         users: dict[str, list[int]] = {}
@@ -89,7 +91,7 @@ class VolumeUses:
 
 
 @cached(Dependency.PODS, any_queue=True)
-def with_volumes(cluster: "Cluster") -> Bools:
+def with_volumes(cluster: Cluster) -> Bools:
     """Return which pods have volumes that affect scheduling; bool[P], shared."""
     mask = np.zeros(len(cluster.pods), dtype=np.bool_)
     mask[list(uses_of(cluster).pods)] = True
@@ -97,7 +99,7 @@ def with_volumes(cluster: "Cluster") -> Bools:
 
 
 @cached(Dependency.PODS, any_queue=True)
-def volume_counts(cluster: "Cluster") -> Ints:
+def volume_counts(cluster: Cluster) -> Ints:
     """Return the number of claims and in-tree volumes of each pod; int64[P], shared."""
     counts: Ints = np.zeros(len(cluster.pods), dtype=np.int64)
     for i, volumes in uses_of(cluster).pods.items():
@@ -106,7 +108,7 @@ def volume_counts(cluster: "Cluster") -> Ints:
 
 
 @cached(Dependency.PODS, any_queue=True)
-def uses_of(cluster: "Cluster") -> VolumeUses:
+def uses_of(cluster: Cluster) -> VolumeUses:
     """Return the volumes that each pod of a cluster uses."""
     return VolumeUses(cluster.pods)
 

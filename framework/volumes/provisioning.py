@@ -5,11 +5,13 @@ Claims do not consume reported capacity, which only the driver updates, so this 
 Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go (checkVolumeProvisions, hasEnoughCapacity).
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ...models.kubernetes import storage as storage_api
 from ...models.kubernetes.label_selectors import (
     CompiledNodeSelector,
     CompiledSelector,
@@ -18,15 +20,16 @@ from ...models.kubernetes.label_selectors import (
     requirement,
 )
 from ...models.kubernetes.quantity import unit_ceil
-from ...models.kubernetes.storage import NO_PROVISIONER, StorageClass
-from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
 from ..index.node_selection import requirement_mask, selector_mask
 from .storage import Storage, storage_of
-from .unbound_volumes import VolumeRequirements
 
 if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
+    from .unbound_volumes import VolumeRequirements
 
 NOWHERE: Final = 2
 """No volume can be made for the claim on the node."""
@@ -35,7 +38,7 @@ NO_SPACE: Final = 4
 
 
 @cached(Dependency.STRUCTURE)
-def provisioning_verdicts(cluster: "Cluster", requirements: VolumeRequirements) -> NDArray[np.uint8]:
+def provisioning_verdicts(cluster: Cluster, requirements: VolumeRequirements) -> NDArray[np.uint8]:
     """Return on which nodes a volume can be provisioned for a claim.
 
     Returns
@@ -45,14 +48,14 @@ def provisioning_verdicts(cluster: "Cluster", requirements: VolumeRequirements) 
     """
     storage = storage_of(cluster)
     storage_class = storage.classes.get(requirements.storage_class)
-    if storage_class is None or storage_class.provisioner in ("", NO_PROVISIONER):
+    if storage_class is None or storage_class.provisioner in ("", storage_api.NO_PROVISIONER):
         return np.full(cluster.n_nodes, NOWHERE, dtype=np.uint8)
     allowed = _allowed_nodes(cluster, storage_class)
     enough = _nodes_with_capacity(cluster, storage, storage_class, requirements)
     return np.where(allowed, np.where(enough, 0, NO_SPACE), NOWHERE).astype(np.uint8)
 
 
-def _allowed_nodes(cluster: "Cluster", storage_class: StorageClass) -> Bools:
+def _allowed_nodes(cluster: Cluster, storage_class: storage_api.StorageClass) -> Bools:
     """Return the nodes that match any term of the class's allowed topologies; all if it has none."""
     if not storage_class.allowed_topologies:
         return np.ones(cluster.n_nodes, dtype=np.bool_)
@@ -68,7 +71,10 @@ def _allowed_nodes(cluster: "Cluster", storage_class: StorageClass) -> Bools:
 
 
 def _nodes_with_capacity(
-    cluster: "Cluster", storage: Storage, storage_class: StorageClass, requirements: VolumeRequirements
+    cluster: Cluster,
+    storage: Storage,
+    storage_class: storage_api.StorageClass,
+    requirements: VolumeRequirements,
 ) -> Bools:
     """Return which nodes have access to enough free storage, if the driver reports it."""
     if not requirements.sized or not storage.drivers.get(storage_class.provisioner, False):
@@ -79,7 +85,7 @@ def _nodes_with_capacity(
 
 
 @cached(Dependency.STRUCTURE)
-def reported_capacity(cluster: "Cluster", requirements: VolumeRequirements) -> dict[int, int]:
+def reported_capacity(cluster: Cluster, requirements: VolumeRequirements) -> dict[int, int]:
     """Return, by node, the bytes of the first CSIStorageCapacity that is large enough for a claim."""
     storage = storage_of(cluster)
     size = unit_ceil(requirements.size)
@@ -97,7 +103,7 @@ def reported_capacity(cluster: "Cluster", requirements: VolumeRequirements) -> d
     return by_node
 
 
-def _selected(cluster: "Cluster", selector: CompiledSelector) -> Bools:
+def _selected(cluster: Cluster, selector: CompiledSelector) -> Bools:
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     for item in selector.requirements:
         mask &= requirement_mask(cluster, item)

@@ -5,11 +5,11 @@ requests, or are bound to volumes accessible from the same nodes. Shared objects
 messages, keep their names.
 """
 
-from collections.abc import Hashable
+from __future__ import annotations
+
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.annotations import SELECTED_NODE
-from ...models.kubernetes.storage import PersistentVolumeClaim
 from .attachments import attachments_of
 from .claims import claims_of
 from .migration import plugin_of
@@ -19,13 +19,16 @@ from .unbound_volumes import requirements_of, unbound_volumes_of
 from .zones import zones_of
 
 if TYPE_CHECKING:
+    from collections.abc import Hashable
+
+    from ...models.kubernetes.storage import PersistentVolumeClaim
     from ..index.cluster import Cluster
 
 
 class VolumeSignatures:
     """Keys that are equal for pods with equivalent volumes, whether pending or running."""
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._uses = uses_of(cluster)
         self._storage = storage_of(cluster)
         self._parsed_claims = claims_of(cluster)

@@ -4,25 +4,20 @@ Sources: component-helpers storage/volume/pv_helpers.go and helpers.go; kube-sch
 plugins/volumebinding/binder.go.
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...models.kubernetes import storage
 from ...models.kubernetes.annotations import BIND_COMPLETED
-from ...models.kubernetes.storage import (
-    CSIStorageCapacity,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    StorageClass,
-    class_of_claim,
-    default_storage_class,
-)
-from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
 from ..index.node_selection import requirement_mask, selector_mask
 
 if TYPE_CHECKING:
     from ...models.kubernetes.label_selectors import CompiledNodeSelector, CompiledTerm
+    from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
 
 
@@ -45,29 +40,29 @@ class Storage:
         The free storage that each storage class's driver reports, by class name.
     """
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         snapshot = cluster.snapshot
         self._cluster = cluster
-        self.claims: dict[str, PersistentVolumeClaim] = {
+        self.claims: dict[str, storage.PersistentVolumeClaim] = {
             claim.key: claim for claim in snapshot.persistent_volume_claims
         }
-        self.volumes: tuple[PersistentVolume, ...] = tuple(
+        self.volumes: tuple[storage.PersistentVolume, ...] = tuple(
             sorted(snapshot.persistent_volumes, key=lambda volume: volume.name)
         )
         self.volume_number = {volume.name: v for v, volume in enumerate(self.volumes)}
-        self.classes: dict[str, StorageClass] = {item.name: item for item in snapshot.storage_classes}
+        self.classes: dict[str, storage.StorageClass] = {item.name: item for item in snapshot.storage_classes}
         self.drivers = {driver.name: driver.spec.storage_capacity for driver in snapshot.csi_drivers}
-        self.capacities: dict[str, list[CSIStorageCapacity]] = {}
+        self.capacities: dict[str, list[storage.CSIStorageCapacity]] = {}
         for capacity in snapshot.csi_storage_capacities:
             self.capacities.setdefault(capacity.storage_class_name, []).append(capacity)
-        self._default_class = default_storage_class(snapshot.storage_classes)
+        self._default_class = storage.default_storage_class(snapshot.storage_classes) if self.classes else ""
         self._nodes: dict[int, Bools] = {}
 
-    def class_of(self, claim: PersistentVolumeClaim) -> str:
+    def class_of(self, claim: storage.PersistentVolumeClaim) -> str:
         """Return the name of a claim's storage class, empty for none."""
-        return class_of_claim(claim, self._default_class)
+        return storage.class_of_claim(claim, self._default_class)
 
-    def waits_for_consumer(self, claim: PersistentVolumeClaim) -> bool:
+    def waits_for_consumer(self, claim: storage.PersistentVolumeClaim) -> bool:
         """Whether the scheduler is to bind a claim, once a pod needs it (WaitForFirstConsumer)."""
         storage_class = self.classes.get(self.class_of(claim))
         return storage_class is not None and storage_class.volume_binding_mode == "WaitForFirstConsumer"
@@ -83,18 +78,18 @@ class Storage:
 
 
 @cached(Dependency.STRUCTURE, any_queue=True)
-def storage_of(cluster: "Cluster") -> Storage:
+def storage_of(cluster: Cluster) -> Storage:
     """Return the storage objects of a cluster."""
     return Storage(cluster)
 
 
-def is_bound(claim: PersistentVolumeClaim) -> bool:
+def is_bound(claim: storage.PersistentVolumeClaim) -> bool:
     """Whether a claim is bound for good: it names its volume, and the binding is complete."""
     return bool(claim.spec.volume_name) and BIND_COMPLETED in claim.metadata.annotations
 
 
 @cached(Dependency.NODES)
-def reachable(cluster: "Cluster", selector: "CompiledNodeSelector | None") -> Bools:
+def reachable(cluster: Cluster, selector: CompiledNodeSelector | None) -> Bools:
     """Return the nodes that match a volume's node affinity; bool[N], shared between equal affinities.
 
     Only labels are compared: upstream passes a node without a name, which ignores conditions on fields.
@@ -109,7 +104,7 @@ def reachable(cluster: "Cluster", selector: "CompiledNodeSelector | None") -> Bo
     return mask
 
 
-def _labels_only(cluster: "Cluster", term: "CompiledTerm") -> Bools:
+def _labels_only(cluster: Cluster, term: CompiledTerm) -> Bools:
     if term.unparsable or not (term.labels or term.fields):
         return np.zeros(cluster.n_nodes, dtype=np.bool_)
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)

@@ -7,25 +7,21 @@ into `Storage.volumes`, and a group `g` an index into `UnboundVolumes.nodes_of_g
 Source: component-helpers storage/volume/pv_helpers.go (FindMatchingVolume).
 """
 
+from __future__ import annotations
+
 from collections.abc import Hashable, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ...models.kubernetes.label_selectors import CompiledSelector
-from ...models.kubernetes.quantity import Quantity
-from ...models.kubernetes.storage import (
-    PersistentVolume,
-    PersistentVolumeClaim,
-    capacity_of,
-    class_of_volume,
-    requested,
-)
+from ...models.kubernetes import storage as storage_api
 from ..index.caches import Dependency, cached
 from .storage import Storage, storage_of
 
 if TYPE_CHECKING:
+    from ...models.kubernetes.label_selectors import CompiledSelector
+    from ...models.kubernetes.quantity import Quantity
     from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
 
@@ -47,18 +43,18 @@ class VolumeRequirements(NamedTuple):
     attributes: str
     selector: CompiledSelector | None
 
-    def accepts_reserved(self, volume: PersistentVolume) -> bool:
+    def accepts_reserved(self, volume: storage_api.PersistentVolume) -> bool:
         """Whether a volume reserved for the claim matches: large enough, with the same class and mode."""
         spec = volume.spec
         return (
-            class_of_volume(volume) == self.storage_class
-            and capacity_of(volume) >= self.size
+            storage_api.class_of_volume(volume) == self.storage_class
+            and storage_api.capacity_of(volume) >= self.size
             and spec.volume_mode == self.volume_mode
             and (spec.volume_attributes_class_name or "") == self.attributes
             and volume.metadata.deletion_timestamp is None
         )
 
-    def accepts(self, volume: PersistentVolume) -> bool:
+    def accepts(self, volume: storage_api.PersistentVolume) -> bool:
         """Whether a volume that is not reserved matches the claim."""
         return (
             self.accepts_reserved(volume)
@@ -67,12 +63,12 @@ class VolumeRequirements(NamedTuple):
         )
 
 
-def requirements_of(storage: Storage, claim: PersistentVolumeClaim) -> VolumeRequirements:
+def requirements_of(storage: Storage, claim: storage_api.PersistentVolumeClaim) -> VolumeRequirements:
     """Return a claim's requirements."""
     spec = claim.spec
     return VolumeRequirements(
         storage_class=storage.class_of(claim),
-        size=requested(claim),
+        size=storage_api.requested(claim),
         sized="storage" in spec.resources.requests,
         access_modes=frozenset(spec.access_modes),
         volume_mode=spec.volume_mode,
@@ -92,7 +88,7 @@ class UnboundVolumes:
         Claim's key to the volumes that are reserved for it (`claimRef`), in order of name.
     """
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._storage = storage_of(cluster)
         self.n_nodes = cluster.n_nodes
         self.nodes_of_group: list[Bools] = []
@@ -111,13 +107,13 @@ class UnboundVolumes:
                 group = group_by_affinity.setdefault(key, len(group_by_affinity))
                 if group == len(self.nodes_of_group):
                     self.nodes_of_group.append(self._storage.nodes_of(v))
-                self._free.setdefault(class_of_volume(volume), []).append((v, group))
+                self._free.setdefault(storage_api.class_of_volume(volume), []).append((v, group))
 
     @cached_property
     def rank(self) -> dict[int, int]:
         """The place of each volume of a group among all those, by size and then name."""
         free = (v for volumes in self._free.values() for v, _ in volumes)
-        by_size = sorted(free, key=lambda v: (capacity_of(self._storage.volumes[v]), v))
+        by_size = sorted(free, key=lambda v: (storage_api.capacity_of(self._storage.volumes[v]), v))
         return {v: place for place, v in enumerate(by_size)}
 
     def matching_volumes_by_group(self, requirements: VolumeRequirements) -> Groups:
@@ -146,7 +142,9 @@ class UnboundVolumes:
                     self._groups_by_node[node].append(g)
         return self._groups_by_node[n]
 
-    def reserved_for(self, claim: PersistentVolumeClaim, requirements: VolumeRequirements) -> int | None:
+    def reserved_for(
+        self, claim: storage_api.PersistentVolumeClaim, requirements: VolumeRequirements
+    ) -> int | None:
         """Return the matching volume that is reserved for a claim; None if there is none."""
         volumes = self._storage.volumes
         for v in self.reserved.get(claim.key, ()):
@@ -159,6 +157,6 @@ class UnboundVolumes:
 
 
 @cached(Dependency.STRUCTURE, any_queue=True)
-def unbound_volumes_of(cluster: "Cluster") -> UnboundVolumes:
+def unbound_volumes_of(cluster: Cluster) -> UnboundVolumes:
     """Return the unbound volumes of a cluster."""
     return UnboundVolumes(cluster)

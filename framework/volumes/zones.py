@@ -3,11 +3,15 @@
 Source: cloud-provider volume/helpers/zones.go.
 """
 
-from typing import Final
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes.node import ZONE
-from ...models.kubernetes.storage import PersistentVolume
 from .migration import OLD_REGION, OLD_ZONE, REGION, ZONE_SEPARATOR
+
+if TYPE_CHECKING:
+    from ...models.kubernetes.storage import PersistentVolume
 
 LABELS: Final[tuple[str, ...]] = (OLD_ZONE, OLD_REGION, ZONE, REGION)
 

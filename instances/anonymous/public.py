@@ -5,7 +5,15 @@ Labels are listed by their whole names, not by domain, because anyone can create
 
 from typing import Final
 
-from ...models.kubernetes import coscheduling, gpu_sharing, kai, karpenter, kueue, spark, volcano
+from ...models.kubernetes import (
+    coscheduling,
+    gpu_sharing,
+    kai_keys,
+    karpenter,
+    kueue_keys,
+    spark,
+    volcano_keys,
+)
 from ...models.kubernetes.annotations import GANG_NAMES
 from ...models.kubernetes.distributions import NODE_LABELS
 from ...models.kubernetes.workload_kinds import WORKLOAD_KINDS
@@ -33,10 +41,17 @@ KEYS: Final = frozenset(
     prefix + name for prefix, names in _KEYS_BY_PREFIX.items() for name in names.split()
 ) | {
     *(*ISSUE_BY_TAINT, *ROLE_KEYS, *(key for key, _ in (*ROLE_VALUES, *ISSUE_BY_TAINT_VALUE))),
-    *(*GANG_NAMES, *kueue.POD_SET_LABELS, kueue.PRIORITY_CLASS, coscheduling.GROUP_LABEL),
-    *(volcano.PARTITION, volcano.PREEMPTABLE, kai.SUBGROUP, kai.QUEUE, kai.NODE_POOL, karpenter.NODE_POOL),
+    *(*GANG_NAMES, *kueue_keys.POD_SET_LABELS, kueue_keys.PRIORITY_CLASS, coscheduling.GROUP_LABEL),
+    *(
+        volcano_keys.PARTITION,
+        volcano_keys.PREEMPTABLE,
+        kai_keys.SUBGROUP,
+        kai_keys.QUEUE,
+        kai_keys.NODE_POOL,
+        karpenter.NODE_POOL,
+    ),
     *(*NODE_LABELS, spark.ROLE),
-    *(kai.PRIORITY_CLASS, gpu_sharing.KAI_CARD, gpu_sharing.CARD_MEMORY, *gpu_sharing.KAI_MARKS),
+    *(kai_keys.PRIORITY_CLASS, gpu_sharing.KAI_CARD, gpu_sharing.CARD_MEMORY, *gpu_sharing.KAI_MARKS),
     *(
         label
         for row in WORKLOAD_KINDS

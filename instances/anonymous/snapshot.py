@@ -13,8 +13,8 @@ import orjson
 from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.gpu_sharing import HAMI_SCHEDULER
 from ...models.kubernetes.kinds import model_of
-from ...models.kubernetes.kueue import GATES
-from ...models.kubernetes.volcano import DEFAULT_QUEUE, SCHEDULER
+from ...models.kubernetes.kueue_keys import GATES
+from ...models.kubernetes.volcano_keys import DEFAULT_QUEUE, SCHEDULER
 from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS, UNKNOWN_KIND, KindTable, WorkloadKind
 from ...runtime.progress import ProgressListener, ignore_progress
 from ..parsing.recognition import is_stored

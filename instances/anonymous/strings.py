@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 import orjson
 
 from ...models.ecosystem.projects import is_project_group, key_support
-from ...models.kubernetes import gpu_sharing, jobset, kai, lws, ray, spark
+from ...models.kubernetes import gpu_sharing, jobset, kai_keys, lws, ray, spark
 from ...models.kubernetes.annotations import (
     ARGO_NODE_NAME,
     BETA_CLASS,
@@ -49,14 +49,16 @@ from ...models.kubernetes.annotations import (
 )
 from ...models.kubernetes.distributions import VERSION_MARKS
 from ...models.kubernetes.images import normalized
-from ...models.kubernetes.kinds import API_GROUPS, CUSTOM_KINDS, KINDS
+from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, api_groups
 from ...models.kubernetes.kube_version import minor_of, patch_of
-from ...models.kubernetes.kueue import GATED_BY, SLICE_LAYERS, UNCONSTRAINED, SliceLayer
+from ...models.kubernetes.kueue import SliceLayer
+from ...models.kubernetes.kueue_keys import GATED_BY, SLICE_LAYERS, UNCONSTRAINED
 from ...models.kubernetes.label_selectors import int64
 from ...models.kubernetes.node import ZONE
 from ...models.kubernetes.pod_creators import POD_CREATORS
 from ...models.kubernetes.requests import is_extended_resource
-from ...models.kubernetes.volcano import PREEMPTABLE, PREEMPTABLE_VALUES, RegexMatch
+from ...models.kubernetes.volcano import RegexMatch
+from ...models.kubernetes.volcano_keys import PREEMPTABLE, PREEMPTABLE_VALUES
 from ...models.kubernetes.workload_kinds import WORKLOAD_KINDS
 from ...models.lifecycle.admission_plugins import parse_node_selector, parse_tolerations
 from ...models.lifecycle.controller_doubts import ARGO_ATTEMPT
@@ -92,7 +94,7 @@ _PUBLIC_KINDS: Final = frozenset(
     (*KINDS, *(kind for kind, _ in (*CUSTOM_KINDS, *POD_CREATORS)), *(row.kind for row in WORKLOAD_KINDS))
 )
 _PUBLIC_GROUPS: Final = (
-    API_GROUPS | {row.group for row in WORKLOAD_KINDS} | {group for _, group in POD_CREATORS}
+    api_groups() | {row.group for row in WORKLOAD_KINDS} | {group for _, group in POD_CREATORS}
 )
 
 _ZONES: Final = re.compile(r".*/(?:zone|region)")
@@ -236,11 +238,11 @@ class StringRewriter:
             return text
         if (key, text) in ((ray.NODE_TYPE, "head"), (spark.ROLE, "executor"), gpu_sharing.HAMI_OPT_OUT):
             return text
-        if key == kai.PREEMPTIBILITY and text in kai.PREEMPTIBILITIES:
+        if key == kai_keys.PREEMPTIBILITY and text in kai_keys.PREEMPTIBILITIES:
             return text
         if (support := key_support(key)) and text in support.neutral:
             return text
-        if key == kai.PRIORITY_CLASS:
+        if key == kai_keys.PRIORITY_CLASS:
             return self._priority(text)
         if _ZONES.fullmatch(key) and well_known(key):
             return _ZONE_SEPARATOR.join(map(self._zone, text.split(_ZONE_SEPARATOR)))
@@ -426,9 +428,10 @@ class StringRewriter:
         if key == UNMODELLED:
             names = (re.sub("=.*", "=Other", name) for name in text.split())  # a value could be free text
             return " ".join(name for name in names if _FIELD_NAME.fullmatch(name) or key_support(name))
-        if key in (kai.PREEMPTION_DELAY, kai.LAST_EVICTION) or gpu_sharing.KAI_CONTAINER_MEMORY.fullmatch(
-            key
-        ):
+        if key in (
+            kai_keys.PREEMPTION_DELAY,
+            kai_keys.LAST_EVICTION,
+        ) or gpu_sharing.KAI_CONTAINER_MEMORY.fullmatch(key):
             return text if _NUMBER_WITH_UNITS.fullmatch(text) else ""
         if key == ARGO_NODE_NAME:
             return f"step{'(0)' if ARGO_ATTEMPT.search(text) else ''}" if text else ""
@@ -452,7 +455,7 @@ class StringRewriter:
             return text
         if key == PREEMPTABLE:
             return text if text in PREEMPTABLE_VALUES else "false"
-        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED, UNCONSTRAINED, kai.SKIP_GROUPER):
+        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED, UNCONSTRAINED, kai_keys.SKIP_GROUPER):
             return text if text in ("true", "false") else ""
         if key == MIGRATED_PLUGINS:
             return ",".join(name for name in text.split(",") if name in public.PROVISIONERS)

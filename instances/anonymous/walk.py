@@ -12,8 +12,9 @@ from pydantic import BaseModel
 
 from ...models.ecosystem.platform_tables import KUBERNETES, has_no_effect
 from ...models.kubernetes.config import ARGUMENTS, PluginConfig
-from ...models.kubernetes.kueue import DEFAULT_POD_SET, PodSet, PodSetRequest, PodSetStatus
+from ...models.kubernetes.kueue import PodSet, PodSetRequest, PodSetStatus
 from ...models.kubernetes.kueue_assignments import TopologyAssignment
+from ...models.kubernetes.kueue_keys import DEFAULT_POD_SET
 from ...models.kubernetes.pod import PodSpec
 from ...models.kubernetes.resource_api import Device, DeviceCapacity, ResourceClaim, ResourceClaimTemplate
 from ...models.kubernetes.resource_v1beta1 import is_v1beta1, lower_flat_requests

@@ -11,6 +11,7 @@ from difflib import get_close_matches
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
+from typing import Final
 
 import yaml
 from pydantic import BaseModel, ConfigDict, Field
@@ -18,9 +19,12 @@ from pydantic import BaseModel, ConfigDict, Field
 from ...models.errors import KubestowError
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 
+DEFAULT: Final = "zone-spread-dead-end"
+"""The instance that `kubestow solve` solves if it is given none."""
+
 
 class _Model(BaseModel):
-    model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
+    model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True, defer_build=True)
 
 
 class Outcome(_Model):
@@ -96,7 +100,7 @@ def _index() -> dict[str, Entry]:
 
 
 def names() -> tuple[str, ...]:
-    """Names of all bundled instances; the first is the one that `kubestow solve` solves by default."""
+    """Return the names of all bundled instances, `DEFAULT` first."""
     return tuple(_index())
 
 
@@ -124,7 +128,10 @@ def path(name: str) -> Path:
     KubestowError
         When there is no instance of this name.
     """
-    return Path(str(files(__package__).joinpath(f"{describe(name).name}.yaml")))
+    folder = Path(str(files(__package__)))
+    if name not in {file.stem for file in folder.glob("*.yaml")} - {"index"}:
+        describe(name)  # raises the error; otherwise the index is not read, as that takes time
+    return folder / f"{name}.yaml"
 
 
 def locate(argument: str) -> str:

@@ -10,7 +10,7 @@ import re
 from collections import defaultdict, deque
 from typing import TYPE_CHECKING, Final
 
-from ...models.kubernetes import kueue, volcano
+from ...models.kubernetes import kueue_keys, volcano_keys
 from ...models.kubernetes.requests import pod_requests
 from ...models.lifecycle.owners import Owners, is_made_up, owner_key, workloads_in
 from ..other_schedulers.kueue_flavors import HOSTNAME
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 _Owner = tuple[str, str]
 """A workload's kind and key."""
-_POD_SET_LABELS: Final = (*kueue.POD_SET_LABELS, volcano.TASK)
+_POD_SET_LABELS: Final = (*kueue_keys.POD_SET_LABELS, volcano_keys.TASK)
 
 
 def later_pods(before: Snapshot, after: Snapshot) -> dict[str, Pod]:

@@ -13,7 +13,7 @@ from ...models.errors import InputError, KubestowError
 from ...models.inputs.template import Template
 from ...models.kubernetes.admission import PriorityClasses, admit
 from ...models.kubernetes.admission_policies import RuntimeClass
-from ...models.kubernetes.controllers import Job
+from ...models.kubernetes.controllers import OWNER_MODELS, Job, PodOwner
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod, PodTemplateSpec
 from ...models.kubernetes.resource_api import ResourceClaim, ResourceClaimTemplate
@@ -21,7 +21,7 @@ from ...models.kubernetes.scheduling import PodGroup, PriorityClass
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ...models.lifecycle.daemons import pinned_to
 from ...models.lifecycle.jobs import job_labels
-from ...models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, owner_key
+from ...models.lifecycle.owners import Owners, owner_key
 from ...models.lifecycle.pod_factory import PodFactory, from_template
 from ..expand import owners_among
 from ..other_schedulers.template import as_new_job, template_of_existing_gang, template_of_new_gang

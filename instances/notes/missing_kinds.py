@@ -5,21 +5,26 @@ pods that use it stay pending. A single missing object may really be missing fro
 missing, an incomplete dump is more likely.
 """
 
+from __future__ import annotations
+
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from functools import cached_property
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ...models.ecosystem.rules import selects_namespaces
 from ...models.kubernetes.gpu_sharing import SHARE_CLAIM
-from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.resource_api import ResourceClaimSpec
-from ...models.kubernetes.storage import PersistentVolumeClaim
 from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ...models.lifecycle.owners import workloads_in
-from ...models.snapshot import Snapshot
-from ..dump import kubectl_resource_name
+from .. import dump
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable, Iterator
+
+    from ...models.kubernetes.pod import Pod
+    from ...models.kubernetes.resource_api import ResourceClaimSpec
+    from ...models.kubernetes.storage import PersistentVolumeClaim
+    from ...models.snapshot import Snapshot
 
 _NOT_FOUND: Final = "each is treated as missing"
 _STORAGE_KINDS: Final = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
@@ -99,7 +104,7 @@ def _owners(
 def _line(kind: str, pods: int, consequence: str) -> str:
     subject = "1 pod depends" if pods == 1 else f"{pods} pods depend"
     plural = f"{kind}es" if kind.endswith("s") else f"{kind}s"
-    add = f"add {kubectl_resource_name(kind)} to `kubectl get`"
+    add = f"add {dump.kubectl_resource_name(kind)} to `kubectl get`"
     return (
         f"{subject} on {plural}, of which the input has none, so {consequence}; "
         f"if the cluster has some, {add}"

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from ...models.ecosystem.references import References
 from ...models.imposed_rules import ImposedRule
-from ...models.kubernetes import kai
+from ...models.kubernetes import kai, kai_keys
 from ...models.kubernetes.affinity import Affinity
 from ...models.kubernetes.base import parse_duration
 from ...models.kubernetes.controllers import Job, StatefulSet
@@ -32,7 +32,7 @@ from .translation import Translation, annotation_or_label, group_pods_by
 
 # KAI treats groups of at least this priority as non-preemptible, unless they say otherwise.
 _NON_PREEMPTIBLE_FROM: Final = 100
-_NO_POOL: Final = NodeSelectorRequirement(key=kai.NODE_POOL, operator="DoesNotExist")
+_NO_POOL: Final = NodeSelectorRequirement(key=kai_keys.NODE_POOL, operator="DoesNotExist")
 
 
 def translate(translation: Translation) -> None:
@@ -41,7 +41,7 @@ def translate(translation: Translation) -> None:
     topologies = {name: item.spec for name, item in translation.objects(KueueTopology).items()}
     topologies |= {name: item.spec for name, item in translation.objects(kai.KaiTopology).items()}
     priorities = {item.name: item.value for item in translation.snapshot.priority_classes}
-    has_pools = any(kai.NODE_POOL in node.metadata.labels for node in translation.snapshot.nodes)
+    has_pools = any(kai_keys.NODE_POOL in node.metadata.labels for node in translation.snapshot.nodes)
     jobs = []
     for group, pods in _groups(translation):
         spec = group.spec
@@ -62,7 +62,9 @@ def translate(translation: Translation) -> None:
             levels = _level_labels(spec, topologies)
             translation.manage(ManagedJob("KAI", group.key, required_labels=levels, priority=priority), pods)
             queue = (
-                spec.queue or annotation_or_label(group, kai.QUEUE) or annotation_or_label(pods[0], kai.QUEUE)
+                spec.queue
+                or annotation_or_label(group, kai_keys.QUEUE)
+                or annotation_or_label(pods[0], kai_keys.QUEUE)
             )
             running = sum(bool(pod.spec.node_name) for pod in pods)
             job = KaiJob(queue, priority, pods, preemptible=preemptible, spare=_spare_pods(gang))
@@ -94,27 +96,27 @@ def _is_within_preemption_delay(group: kai.KaiPodGroup, now: datetime) -> bool:
         return False
     start = group.metadata.creation_timestamp or now
     with suppress(ValueError, TypeError):  # KAI ignores a time that is invalid or has no zone
-        start = max(start, datetime.fromisoformat(group.metadata.annotations.get(kai.LAST_EVICTION, "")))
+        start = max(start, datetime.fromisoformat(group.metadata.annotations.get(kai_keys.LAST_EVICTION, "")))
     return (now - start).total_seconds() < group.spec.preemption_delay
 
 
 def _restrict_to_pool(translation: Translation, group: kai.KaiPodGroup, pod: Pod, *, has_pools: bool) -> None:
     """Restrict a pod to the node pool that it or its group names, or else to the nodes outside all pools."""
-    pool = annotation_or_label(group, kai.NODE_POOL) or annotation_or_label(pod, kai.NODE_POOL)
+    pool = annotation_or_label(group, kai_keys.NODE_POOL) or annotation_or_label(pod, kai_keys.NODE_POOL)
     if pool:
-        translation.edit(pod, node_selector={kai.NODE_POOL: pool} | pod.spec.node_selector)
-        translation.impose(pod, ImposedRule("nodeSelector", kai.NODE_POOL, f"KAI's node pool {pool}"))
-    elif has_pools and kai.NODE_POOL not in pod.spec.node_selector:
+        translation.edit(pod, node_selector={kai_keys.NODE_POOL: pool} | pod.spec.node_selector)
+        translation.impose(pod, ImposedRule("nodeSelector", kai_keys.NODE_POOL, f"KAI's node pool {pool}"))
+    elif has_pools and kai_keys.NODE_POOL not in pod.spec.node_selector:
         translation.edit(pod, affinity=with_required_terms(pod.spec.affinity or Affinity(), [[_NO_POOL]]))
         translation.impose(
-            pod, ImposedRule("nodeAffinity", kai.NODE_POOL, "KAI's default node pool", _NO_POOL.operator)
+            pod, ImposedRule("nodeAffinity", kai_keys.NODE_POOL, "KAI's default node pool", _NO_POOL.operator)
         )
 
 
 def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
     """Yield each PodGroup with its pods, including the groups that KAI has yet to create."""
     groups = translation.objects(kai.KaiPodGroup)
-    for key, pods in translation.pods_by_reference(kai.GROUP_NAME).items():
+    for key, pods in translation.pods_by_reference(kai_keys.GROUP_NAME).items():
         if key in groups:
             yield groups[key], pods
         else:  # not certain, because the PodGroup may exist in the cluster
@@ -124,8 +126,8 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
     references = References(translation.snapshot, translation.snapshot.custom_resources)
     for group, pods in _future_groups(translation, references):
         sources = references.reachable(pods[0]) if pods else ()
-        if any(annotation_or_label(item, kai.SKIP_GROUPER) == "true" for item in sources):
-            reason = f"no PodGroup is named, and {kai.SKIP_GROUPER} keeps KAI from creating one"
+        if any(annotation_or_label(item, kai_keys.SKIP_GROUPER) == "true" for item in sources):
+            reason = f"no PodGroup is named, and {kai_keys.SKIP_GROUPER} keeps KAI from creating one"
             translation.keep_pending(reason, pods, certain=False)
         yield group, pods
 
@@ -138,7 +140,7 @@ def _future_groups(
     It creates one for each Job or StatefulSet that has one of KAI's annotations or labels.
     """
     table = KindTable(translation.snapshot.custom_resources)
-    keys = (kai.QUEUE, kai.MIN_MEMBER, kai.REQUIRED, kai.PREFERRED)
+    keys = (kai_keys.QUEUE, kai_keys.MIN_MEMBER, kai_keys.REQUIRED, kai_keys.PREFERRED)
     owners: list[Job | StatefulSet] = [*translation.snapshot.jobs, *translation.snapshot.stateful_sets]
     annotated_owners = [
         owner
@@ -147,26 +149,29 @@ def _future_groups(
     ]
     pods = translation.pods
     if not annotated_owners:  # a shortcut: only the pods that name a queue themselves can get a group
-        if kai.QUEUE not in translation.metadata_keys:
+        if kai_keys.QUEUE not in translation.metadata_keys:
             return
-        pods = [pod for pod in pods if annotation_or_label(pod, kai.QUEUE)]
-    owned = group_pods_by((pod for pod in pods if not annotation_or_label(pod, kai.GROUP_NAME)), owner_key)
+        pods = [pod for pod in pods if annotation_or_label(pod, kai_keys.QUEUE)]
+    owned = group_pods_by(
+        (pod for pod in pods if not annotation_or_label(pod, kai_keys.GROUP_NAME)), owner_key
+    )
     for owner in annotated_owners:
         group = kai.KaiPodGroup(metadata=owner.metadata, spec=_spec_from_annotations(translation, owner))
         yield group, owned.pop((owner.kind, owner.key), [])
     # Every other pod that names a queue is a group of its own.
     for pod in chain.from_iterable(owned.values()):
-        if not annotation_or_label(pod, kai.QUEUE):
+        if not annotation_or_label(pod, kai_keys.QUEUE):
             continue
         controller = pod.metadata.controller
         if controller and controller.kind != "ReplicaSet" and not _has_operator_gang(table, pod):
             translation.caveat("not modelled: the gang of pods that have no KAI PodGroup yet", [pod])
         sources = references.reachable(pod)[::-1]  # the topmost owner's settings take precedence
-        for key in (kai.REQUIRED, kai.MIN_MEMBER):
+        for key in (kai_keys.REQUIRED, kai_keys.MIN_MEMBER):
             if any(annotation_or_label(item, key) for item in sources):
                 translation.caveat(f"not modelled: {key} of pods that have no KAI PodGroup yet", [pod])
         spec = kai.KaiGroupSpec(
-            priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS), **_preemption_settings(*sources)
+            priority_class_name=annotation_or_label(pod, kai_keys.PRIORITY_CLASS),
+            **_preemption_settings(*sources),
         )
         yield kai.KaiPodGroup(metadata=pod.metadata, spec=spec), [pod]
 
@@ -178,12 +183,12 @@ def _spec_from_annotations(translation: Translation, owner: Job | StatefulSet) -
         return annotation_or_label(owner, key) or annotation_or_label(owner.spec.template, key)
 
     return kai.KaiGroupSpec(
-        min_member=translation.read_count(owner, kai.MIN_MEMBER) if owner.kind == "Job" else None,
-        priority_class_name=setting(kai.PRIORITY_CLASS),
+        min_member=translation.read_count(owner, kai_keys.MIN_MEMBER) if owner.kind == "Job" else None,
+        priority_class_name=setting(kai_keys.PRIORITY_CLASS),
         topology_constraint=kai.KaiConstraint(
-            topology=setting(kai.TOPOLOGY),
-            required_topology_level=setting(kai.REQUIRED),
-            preferred_topology_level=setting(kai.PREFERRED),
+            topology=setting(kai_keys.TOPOLOGY),
+            required_topology_level=setting(kai_keys.REQUIRED),
+            preferred_topology_level=setting(kai_keys.PREFERRED),
         ),
         **_preemption_settings(owner, owner.spec.template),
     )
@@ -193,12 +198,12 @@ def _preemption_settings(*sources: KubeObject | PodTemplateSpec) -> dict[str, An
     """Return a new PodGroup's preemption fields, each from the first source that has a valid value."""
     settings: dict[str, Any] = {}
     for item in sources:
-        label = annotation_or_label(item, kai.PREEMPTIBILITY)
-        if label in kai.PREEMPTIBILITIES:
+        label = annotation_or_label(item, kai_keys.PREEMPTIBILITY)
+        if label in kai_keys.PREEMPTIBILITIES:
             settings.setdefault("preemptibility", label)
         with suppress(ValueError):
             settings.setdefault(
-                "preemption_delay", parse_duration(annotation_or_label(item, kai.PREEMPTION_DELAY))
+                "preemption_delay", parse_duration(annotation_or_label(item, kai_keys.PREEMPTION_DELAY))
             )
     return settings
 
@@ -217,7 +222,7 @@ def _tree(
 ) -> Gang:
     """Build the gang of a PodGroup, with a child for each subgroup."""
     members = group_pods_by(
-        pods, lambda pod: annotation_or_label(pod, kai.SUBGROUP) if spec.sub_groups else ""
+        pods, lambda pod: annotation_or_label(pod, kai_keys.SUBGROUP) if spec.sub_groups else ""
     )
 
     def label_keys(topology: str, level: str) -> tuple[str, ...]:
@@ -248,6 +253,6 @@ def _tree(
     root = build("", spec)
     for unmatched in members.values():
         translation.keep_pending(
-            f"the label {kai.SUBGROUP} names no leaf subgroup of the PodGroup", unmatched
+            f"the label {kai_keys.SUBGROUP} names no leaf subgroup of the PodGroup", unmatched
         )
     return root

@@ -13,7 +13,7 @@ from functools import partial
 from itertools import islice
 
 from ...models.imposed_rules import ImposedRule
-from ...models.kubernetes import kueue
+from ...models.kubernetes import kueue, kueue_keys
 from ...models.kubernetes.pod import Pod
 from .gang import Gang
 from .kueue_admission import KueueAdmission, QueuedSet
@@ -124,7 +124,7 @@ class _Adapter:
         # `layers` has an entry for a slice level only if the request also gives a size.
         lacks_slice_size = request.pod_set_slice_required_topology and not request.layers
         if lacks_slice_size and len(pods) > 1:
-            self._translation.keep_pending(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
+            self._translation.keep_pending(f"a slice topology has no size; set {kueue_keys.SLICE_SIZE}", pods)
         keys_of_level = partial(self._flavors.label_keys_of_level, choices, pods)
         flavor_keys: list[str] = []  # pods that agree on these node labels use the same flavor
         for choice in choices:
@@ -156,7 +156,7 @@ class _Adapter:
                 }
                 self._translation.edit_at_admission(pod, node_selector=selector)
             else:
-                gates = tuple(gate for gate in pod.spec.scheduling_gates if gate.name not in kueue.GATES)
+                gates = tuple(gate for gate in pod.spec.scheduling_gates if gate.name not in kueue_keys.GATES)
                 self._translation.edit_at_admission(pod, scheduling_gates=gates)
 
     def _split_into_slices(self, gang: Gang, layers: Sequence[tuple[int, tuple[str, ...]]]) -> None:

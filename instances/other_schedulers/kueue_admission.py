@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.ecosystem.queue_tables import KUEUE
 from ...models.ecosystem.releases import installed_releases
-from ...models.kubernetes import kueue
+from ...models.kubernetes import kueue, kueue_keys
 from ...models.kubernetes.gpu_sharing import SHARE_CLAIM
 from ...models.kubernetes.kueue_queues import ClusterQueue, LocalQueue, WorkloadPriorityClass
 from ...models.kubernetes.queueing import ALL_PRIORITIES, NO_PRIORITY, UNQUEUED, Charge
@@ -154,7 +154,7 @@ class KueueAdmission:
     def _priority(self, workload: kueue.KueueWorkload, pods: list[Pod]) -> int:
         if workload.spec.priority is not None:
             return workload.spec.priority
-        name = annotation_or_label(workload, kueue.PRIORITY_CLASS)
+        name = annotation_or_label(workload, kueue_keys.PRIORITY_CLASS)
         if name in self._priorities:
             return self._priorities[name].value
         if name:
@@ -174,8 +174,8 @@ class KueueAdmission:
         """Return why Kueue does not admit a Workload, or an empty string."""
         if not workload.spec.active:
             return "its Workload is deactivated (spec.active is false)"
-        if gates := workload.metadata.annotations.get(kueue.GATED_BY):
-            return f"its admission is gated by {gates} ({kueue.GATED_BY})"
+        if gates := workload.metadata.annotations.get(kueue_keys.GATED_BY):
+            return f"its admission is gated by {gates} ({kueue_keys.GATED_BY})"
         key = f"{workload.namespace}/{workload.spec.queue_name}"
         if (local := self._local_queues.get(key)) is None:
             return (
@@ -320,7 +320,7 @@ class KueueAdmission:
         running_first = sorted(item.pods, key=lambda pod: not pod.spec.node_name)
         charges = _fixed_charges(pod_amounts)
         self._translation.set_queueing(running_first[:n_reserved], charges=charges, reserved=True)
-        is_elastic = annotation_or_label(entry.workload, kueue.WORKLOAD_SLICE_NAME)
+        is_elastic = annotation_or_label(entry.workload, kueue_keys.WORKLOAD_SLICE_NAME)
         if is_elastic:  # it may have grown since its admission, and the added pods still need quota
             added = (pod for pod in running_first[n_reserved:] if not pod.spec.node_name)
             self._translation.set_queueing(added, charges=charges)

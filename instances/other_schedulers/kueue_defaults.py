@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Final, TypeVar
 
-from ...models.kubernetes import kueue
+from ...models.kubernetes import kueue_keys
 from ...models.kubernetes.controllers import Deployment, Job, StatefulSet
 from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.kueue_queues import LocalQueue
@@ -29,7 +29,7 @@ class DefaultQueues:
         self._namespaces = {
             item.namespace
             for item in snapshot.custom_resources
-            if isinstance(item, LocalQueue) and item.name == kueue.DEFAULT_QUEUE
+            if isinstance(item, LocalQueue) and item.name == kueue_keys.DEFAULT_QUEUE
         }.difference(_UNMANAGED_NAMESPACES)
 
     def applied(self) -> Snapshot:
@@ -56,9 +56,9 @@ class DefaultQueues:
 
     def labelled(self, item: _Object) -> _Object:
         """Label an object with its namespace's default queue, unless it names a queue."""
-        if item.namespace not in self._namespaces or annotation_or_label(item, kueue.QUEUE):
+        if item.namespace not in self._namespaces or annotation_or_label(item, kueue_keys.QUEUE):
             return item
-        labels = item.metadata.labels | {kueue.QUEUE: kueue.DEFAULT_QUEUE}
+        labels = item.metadata.labels | {kueue_keys.QUEUE: kueue_keys.DEFAULT_QUEUE}
         return with_metadata(item, labels=labels)
 
     @cached_property

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...models.kubernetes import kueue
+from ...models.kubernetes import kueue, kueue_keys
 from ...models.kubernetes.kueue_queues import LocalQueue
 from ...models.node_matching import first_untolerated
 from .translation import annotation_or_label
@@ -54,7 +54,7 @@ class OwnEvictions:
         elif any(check.state != "Ready" for check in workload.status.admission_checks):
             which = "that fails an admission check"
         elif workload.spec.maximum_execution_time_seconds or any(
-            annotation_or_label(item, kueue.MAX_EXECUTION_TIME) for item in (workload, *pods[:1])
+            annotation_or_label(item, kueue_keys.MAX_EXECUTION_TIME) for item in (workload, *pods[:1])
         ):
             which = "after its maximum execution time"
         elif has_hosts and any(map(self._is_on_failed_node, pods)):

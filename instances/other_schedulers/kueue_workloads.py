@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 import orjson
 from pydantic import ValidationError
 
-from ...models.kubernetes import kueue
+from ...models.kubernetes import kueue_keys
 from ...models.kubernetes.controllers import Job
 from ...models.kubernetes.kueue import KueueWorkload, KueueWorkloadSpec, PodSet, TopologyRequest
 from ...models.kubernetes.label_selectors import int64
@@ -29,8 +29,14 @@ Members = Mapping[str, list[Pod]]
 """Pods by the name of their pod set."""
 _EPOCH = datetime.fromtimestamp(0, UTC)
 # The labels and annotations that show that Kueue manages a pod template, or a pod.
-_MARKS = (kueue.QUEUE, kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kueue.SLICE_LAYERS)
-_POD_MARKS = frozenset((*_MARKS, kueue.GROUP_NAME, kueue.WORKLOAD))
+_MARKS = (
+    kueue_keys.QUEUE,
+    kueue_keys.REQUIRED,
+    kueue_keys.PREFERRED,
+    kueue_keys.SLICE_LEVEL,
+    kueue_keys.SLICE_LAYERS,
+)
+_POD_MARKS = frozenset((*_MARKS, kueue_keys.GROUP_NAME, kueue_keys.WORKLOAD))
 
 
 def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkload, Members]]:
@@ -59,7 +65,7 @@ def desired_pod_count(workload: KueueWorkload, pod_set: PodSet) -> int:
     status = workload.status
     admitted = status.admission.pod_set_assignments if status.admission else ()
     total = next((item.count for item in admitted if item.name == pod_set.name and item.count), pod_set.count)
-    is_elastic = annotation_or_label(workload, kueue.WORKLOAD_SLICE_NAME)
+    is_elastic = annotation_or_label(workload, kueue_keys.WORKLOAD_SLICE_NAME)
     if is_elastic:  # it may grow beyond its admission
         total = pod_set.count
     finished = sum(item.count or 0 for item in status.reclaimable_pods if item.name == pod_set.name)
@@ -71,26 +77,28 @@ def annotated_topology_request(
 ) -> TopologyRequest:
     """Read the topology annotations of a pod or template."""
     get = template.metadata.annotations.get
-    size_text = get(kueue.SLICE_SIZE)
+    size_text = get(kueue_keys.SLICE_SIZE)
     size = int64(size_text or "")
     try:
         return TopologyRequest.model_validate(
             {
-                "required": get(kueue.REQUIRED),
-                "preferred": get(kueue.PREFERRED),
-                "unconstrained": {"true": True, "false": False}.get(get(kueue.UNCONSTRAINED, "")),
-                "podSetGroupName": get(kueue.SET_GROUP),
-                "podSetSliceRequiredTopology": get(kueue.SLICE_LEVEL),
+                "required": get(kueue_keys.REQUIRED),
+                "preferred": get(kueue_keys.PREFERRED),
+                "unconstrained": {"true": True, "false": False}.get(get(kueue_keys.UNCONSTRAINED, "")),
+                "podSetGroupName": get(kueue_keys.SET_GROUP),
+                "podSetSliceRequiredTopology": get(kueue_keys.SLICE_LEVEL),
                 "podSetSliceSize": size_text if size is None else size,  # validation reports bad text
-                "podsetSliceRequiredTopologyConstraints": orjson.loads(get(kueue.SLICE_LAYERS, "[]")),
+                "podsetSliceRequiredTopologyConstraints": orjson.loads(get(kueue_keys.SLICE_LAYERS, "[]")),
             }
         )
     except orjson.JSONDecodeError:
-        raise translation.error(source, f"annotations[{kueue.SLICE_LAYERS}]", "must be a JSON list") from None
+        raise translation.error(
+            source, f"annotations[{kueue_keys.SLICE_LAYERS}]", "must be a JSON list"
+        ) from None
     except ValidationError as invalid:
         field, message = first_error(invalid)
         # Only two annotations can be invalid: the layers and the size.
-        key = kueue.SLICE_LAYERS if "TopologyConstraints" in field else kueue.SLICE_SIZE
+        key = kueue_keys.SLICE_LAYERS if "TopologyConstraints" in field else kueue_keys.SLICE_SIZE
         raise translation.error(source, f"annotations[{key}]", message) from None
 
 
@@ -103,7 +111,7 @@ def _is_finished(item: KueueWorkload | Job) -> bool:
 def _is_queued(job: Job, pods: list[Pod]) -> bool:
     """Whether a Job is suspended, or is a manifest that Kueue's webhook suspends on creation."""
     created = job.metadata.uid or job.metadata.creation_timestamp or job.status.active or pods
-    return bool(job.spec.suspend or (annotation_or_label(job, kueue.QUEUE) and not created))
+    return bool(job.spec.suspend or (annotation_or_label(job, kueue_keys.QUEUE) and not created))
 
 
 def is_active(item: KueueWorkload) -> bool:
@@ -123,7 +131,7 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
     aliases: dict[str, str] = {}
     slices: dict[str, list[KueueWorkload]] = {}
     for item in workloads:
-        first_slice_name = annotation_or_label(item, kueue.WORKLOAD_SLICE_NAME) or item.name
+        first_slice_name = annotation_or_label(item, kueue_keys.WORKLOAD_SLICE_NAME) or item.name
         slices.setdefault(f"{item.namespace}/{first_slice_name}", []).append(item)
     for first_slice_key, items in slices.items():
         active = list(filter(is_active, items)) or items
@@ -147,7 +155,9 @@ class _WorkloadIndex:
         self._translation = translation
         # MultiKueue runs these Jobs in other clusters.
         remote_jobs = {
-            ("Job", job.key) for job in translation.snapshot.jobs if job.spec.managed_by == kueue.MULTI_KUEUE
+            ("Job", job.key)
+            for job in translation.snapshot.jobs
+            if job.spec.managed_by == kueue_keys.MULTI_KUEUE
         }
         local_workloads = [
             item for item in translation.objects(KueueWorkload).values() if owner_key(item) not in remote_jobs
@@ -168,7 +178,7 @@ class _WorkloadIndex:
         """Link a Job to its Workload. If Kueue manages the Job but the input has no Workload, derive one."""
         key = self.workload_of(job)
         if not key:
-            is_managed = annotation_or_label(job, kueue.QUEUE) or annotation_or_label(
+            is_managed = annotation_or_label(job, kueue_keys.QUEUE) or annotation_or_label(
                 job.spec.template, *_MARKS
             )
             if not is_managed or _is_finished(job):
@@ -182,7 +192,7 @@ class _WorkloadIndex:
 
     def workload_of(self, item: Pod | Job) -> str:
         """Return the key of the Workload that an object names or belongs to; empty if there is none."""
-        name = annotation_or_label(item, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME)
+        name = annotation_or_label(item, kueue_keys.WORKLOAD, kueue_keys.PREBUILT, kueue_keys.GROUP_NAME)
         key = f"{item.namespace}/{name}"
         key = self._merged_keys.get(key, key)
         if key in self.workloads:
@@ -199,10 +209,10 @@ class _WorkloadIndex:
         pod_set = PodSet(
             template=job.spec.template,
             count=count,
-            min_count=min(self._translation.read_count(job, kueue.MIN_PARALLELISM) or count, count),
+            min_count=min(self._translation.read_count(job, kueue_keys.MIN_PARALLELISM) or count, count),
             topology_request=annotated_topology_request(self._translation, job, job.spec.template),
         )
-        spec = KueueWorkloadSpec(pod_sets=(pod_set,), queue_name=annotation_or_label(job, kueue.QUEUE))
+        spec = KueueWorkloadSpec(pod_sets=(pod_set,), queue_name=annotation_or_label(job, kueue_keys.QUEUE))
         return KueueWorkload(metadata=job.metadata, spec=spec)
 
     def demands(self, key: str, workload: KueueWorkload, pods: list[Pod]) -> Iterator[PodDemand]:
@@ -219,7 +229,7 @@ class _WorkloadIndex:
         owner = job or workload
         for item in workload.spec.pod_sets:
             prefix = owner.name if len(workload.spec.pod_sets) == 1 else f"{owner.name}-{item.name}"
-            labels = {kueue.POD_SET: item.name} | (job_labels(job) if job else {})
+            labels = {kueue_keys.POD_SET: item.name} | (job_labels(job) if job else {})
             missing = desired_pod_count(workload, item) - len(members[item.name])
             yield PodDemand(
                 owner=owner,
@@ -227,7 +237,7 @@ class _WorkloadIndex:
                 template=item.template,
                 replicas=missing,
                 labels=labels,
-                annotations={} if is_derived else {kueue.WORKLOAD: workload.name},
+                annotations={} if is_derived else {kueue_keys.WORKLOAD: workload.name},
             )
 
 
@@ -236,7 +246,7 @@ def _pods_by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
     names = [item.name for item in workload.spec.pod_sets]
 
     def pod_set(pod: Pod) -> str:
-        labels = (annotation_or_label(pod, key) for key in (*kueue.POD_SET_LABELS, kueue.ROLE_HASH))
+        labels = (annotation_or_label(pod, key) for key in (*kueue_keys.POD_SET_LABELS, kueue_keys.ROLE_HASH))
         return names[0] if len(names) == 1 else next((name for name in labels if name in names), "")
 
     return group_pods_by(pods, pod_set)
@@ -248,7 +258,8 @@ def _workloads_of_plain_pods(
     """Derive Workloads for pods that have none, from their labels and annotations."""
     snapshot = translation.snapshot
     any_owner_has_queue_label = any(
-        annotation_or_label(item, kueue.QUEUE) for item in (*snapshot.deployments, *snapshot.stateful_sets)
+        annotation_or_label(item, kueue_keys.QUEUE)
+        for item in (*snapshot.deployments, *snapshot.stateful_sets)
     )
     if not any_owner_has_queue_label and _POD_MARKS.isdisjoint(translation.metadata_keys):
         return
@@ -256,9 +267,9 @@ def _workloads_of_plain_pods(
     managed = (pod for pod in pods if _is_managed(pod, owners))
     for (_, name), members in group_pods_by(managed, _workload_name).items():
         started = any(pod.spec.node_name for pod in members)
-        total = translation.read_count(members[0], kueue.GROUP_TOTAL) or 0
+        total = translation.read_count(members[0], kueue_keys.GROUP_TOTAL) or 0
         if len(members) < total and not started:
-            translation.keep_pending(f"the gang has fewer pods than {kueue.GROUP_TOTAL}", members)
+            translation.keep_pending(f"the gang has fewer pods than {kueue_keys.GROUP_TOTAL}", members)
         else:
             yield _workload_of_pods(translation, name, members, owners)
 
@@ -267,7 +278,7 @@ def _is_managed(pod: Pod, owners: Owners | None) -> bool:
     """Whether Kueue manages a pod, by the pod's own labels and annotations or by its owner's queue label."""
     if _POD_MARKS.intersection(pod.metadata.labels) or _POD_MARKS.intersection(pod.metadata.annotations):
         return True
-    return owners is not None and bool(_inherited_label(pod, kueue.QUEUE, owners))
+    return owners is not None and bool(_inherited_label(pod, kueue_keys.QUEUE, owners))
 
 
 def _inherited_label(pod: Pod, key: str, owners: Owners | None) -> str:
@@ -284,7 +295,7 @@ def _workload_name(pod: Pod) -> tuple[str, str]:
     owner = pod.metadata.controller
     # Kueue admits each pod of a Deployment on its own.
     default = owner.name if owner and owner.kind != "ReplicaSet" else pod.name
-    return pod.namespace, annotation_or_label(pod, kueue.GROUP_NAME, kueue.WORKLOAD) or default
+    return pod.namespace, annotation_or_label(pod, kueue_keys.GROUP_NAME, kueue_keys.WORKLOAD) or default
 
 
 def _workload_of_pods(
@@ -293,7 +304,7 @@ def _workload_of_pods(
     """Return a Workload with one pod set for each group of equal pods, and those groups."""
 
     def pod_set_key(pod: Pod) -> tuple[object, ...]:
-        label = annotation_or_label(pod, *kueue.POD_SET_LABELS, kueue.ROLE_HASH)
+        label = annotation_or_label(pod, *kueue_keys.POD_SET_LABELS, kueue_keys.ROLE_HASH)
         label_or_requests = label or frozenset(pod_requests(pod).items())
         return label_or_requests, annotated_topology_request(translation, pod, pod)
 
@@ -303,10 +314,10 @@ def _workload_of_pods(
         for set_name, group in members.items()
     )
     first = pods[0]
-    spec = KueueWorkloadSpec(pod_sets=pod_sets, queue_name=_inherited_label(first, kueue.QUEUE, owners))
-    priority_class = _inherited_label(first, kueue.PRIORITY_CLASS, owners)
-    labels = first.metadata.labels | {kueue.PRIORITY_CLASS: priority_class}
-    gates = max(_inherited_label(pod, kueue.GATED_BY, owners) for pod in pods)
-    annotations = first.metadata.annotations | {kueue.GATED_BY: gates}
+    spec = KueueWorkloadSpec(pod_sets=pod_sets, queue_name=_inherited_label(first, kueue_keys.QUEUE, owners))
+    priority_class = _inherited_label(first, kueue_keys.PRIORITY_CLASS, owners)
+    labels = first.metadata.labels | {kueue_keys.PRIORITY_CLASS: priority_class}
+    gates = max(_inherited_label(pod, kueue_keys.GATED_BY, owners) for pod in pods)
+    annotations = first.metadata.annotations | {kueue_keys.GATED_BY: gates}
     metadata = first.metadata.model_copy(update={"name": name, "labels": labels, "annotations": annotations})
     return KueueWorkload(metadata=metadata, spec=spec), members

@@ -11,7 +11,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import Final
 
-from ...models.kubernetes import jobset, kai, kueue, lws, volcano
+from ...models.kubernetes import jobset, kai_keys, kueue, kueue_keys, lws, volcano_keys
 from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable
@@ -24,7 +24,13 @@ from .operator_pods import detailed_demands, shared_claims
 from .translation import PodDemand, Translation, annotation_or_label, group_pods_by
 
 # The labels that pods take over from their workload.
-_INHERITED: Final = (kueue.QUEUE, kueue.PRIORITY_CLASS, kai.QUEUE, kai.PRIORITY_CLASS, volcano.QUEUE)
+_INHERITED: Final = (
+    kueue_keys.QUEUE,
+    kueue_keys.PRIORITY_CLASS,
+    kai_keys.QUEUE,
+    kai_keys.PRIORITY_CLASS,
+    volcano_keys.QUEUE,
+)
 _NESTED_LEVELS: Final = (lws.EXCLUSIVE, lws.SUBGROUP_EXCLUSIVE)
 
 
@@ -132,12 +138,12 @@ def _report_pods_from_kueue_templates(translation: Translation) -> None:
 
 def _report_startup_order(translation: Translation, item: CustomWorkload, pending: list[Pod]) -> None:
     """Say how the Jobs that wait for others were treated, if the workload's pods were created here."""
-    if item.kind == "RayJob" and _is_waiting(item) and annotation_or_label(item, kueue.QUEUE):
+    if item.kind == "RayJob" and _is_waiting(item) and annotation_or_label(item, kueue_keys.QUEUE):
         translation.caveat("not modelled: Kueue's quota for a RayJob's submitter pod", pending, "placed")
     awaited = {pod_set.waits_for for pod_set in item.spec.reduced_pod_sets if pod_set.waits_for}
     if not awaited or not _is_waiting(item):
         return
-    if annotation_or_label(item, kueue.QUEUE):
+    if annotation_or_label(item, kueue_keys.QUEUE):
         text = "approximated: Kueue admits all Jobs of a JobSet, so dependsOn and startupPolicy are ignored"
         translation.caveat(text, pending, "any" if "Complete" in awaited else "pending")
     else:
@@ -153,7 +159,7 @@ def _is_waiting(item: CustomWorkload) -> bool:
     if item.metadata.deletion_timestamp or item.metadata.controller:
         return False
     if item.spec.suspend:
-        return bool(annotation_or_label(item, kueue.QUEUE))
+        return bool(annotation_or_label(item, kueue_keys.QUEUE))
     # The API server assigns the uid on submission.
     return item.spec.first_new_unit is not None or not item.metadata.uid
 
@@ -172,7 +178,7 @@ def _demands(
     pod_sets = [pod_set for pod_set in item.spec.reduced_pod_sets if pod_set.count]
     if item.spec.starting:
         pod_sets = [pod_set for pod_set in pod_sets if pod_set.name in item.spec.starting]
-    elif not annotation_or_label(item, kueue.QUEUE):
+    elif not annotation_or_label(item, kueue_keys.QUEUE):
         pod_sets = [pod_set for pod_set in pod_sets if not pod_set.waits_for]
     if kind_spec is None or not pod_sets:
         return
@@ -187,14 +193,16 @@ def _demands(
             labels = inherited | {kind_spec.name_label: item.name, kind_spec.unit_label: str(number)}
             labels.pop("", None)  # the key is empty if the kind has no such label
             annotations = dict(pod_set.pod_annotations)
-            if gates := annotation_or_label(item, kueue.GATED_BY):
-                annotations[kueue.GATED_BY] = gates
-            if kueue.QUEUE in inherited:
+            if gates := annotation_or_label(item, kueue_keys.GATED_BY):
+                annotations[kueue_keys.GATED_BY] = gates
+            if kueue_keys.QUEUE in inherited:
                 group = f"{item.kind.lower()}-{unit}" if shares_name else unit
-                labels |= {kueue.GROUP_NAME: group, kueue.POD_SET: pod_set.name}
-                if annotation_or_label(pod_set.template, kueue.SLICE_LEVEL):
-                    size = annotation_or_label(pod_set.template, kueue.SLICE_SIZE) or str(pod_set.slice_size)
-                    annotations[kueue.SLICE_SIZE] = size
+                labels |= {kueue_keys.GROUP_NAME: group, kueue_keys.POD_SET: pod_set.name}
+                if annotation_or_label(pod_set.template, kueue_keys.SLICE_LEVEL):
+                    size = annotation_or_label(pod_set.template, kueue_keys.SLICE_SIZE) or str(
+                        pod_set.slice_size
+                    )
+                    annotations[kueue_keys.SLICE_SIZE] = size
             demand = PodDemand(
                 item, f"{unit}-{pod_set.name}", pod_set.template, pod_set.count, labels, annotations
             )

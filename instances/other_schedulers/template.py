@@ -13,7 +13,8 @@ from ...models.inputs.template import Template
 from ...models.kubernetes.controllers import Job
 from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.custom_workloads import CustomWorkload
-from ...models.kubernetes.kueue import GROUP_TOTAL, QUEUE, KueueWorkload
+from ...models.kubernetes.kueue import KueueWorkload
+from ...models.kubernetes.kueue_keys import GROUP_TOTAL, QUEUE
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod, PodStatus
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from ...models.kubernetes import volcano
+from ...models.kubernetes import volcano, volcano_keys
 from ...models.kubernetes.label_selectors import LabelSelector
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import in_units, pod_requests
@@ -36,10 +36,10 @@ def translate(translation: Translation) -> None:
     if translation.objects(volcano.VolcanoJob):
         _add_groups_and_pods_of_jobs(translation, specs)
         _warn_of_generated_claims(translation)
-    members = translation.pods_by_reference(*volcano.GROUP_NAMES)
+    members = translation.pods_by_reference(*volcano_keys.GROUP_NAMES)
     _add_annotated_groups(translation, specs, members)
     succeeded = Counter(
-        f"{pod.namespace}/{annotation_or_label(pod, *volcano.GROUP_NAMES)}"
+        f"{pod.namespace}/{annotation_or_label(pod, *volcano_keys.GROUP_NAMES)}"
         for pod in translation.snapshot.pods
         if pod.status.phase == "Succeeded"
     )
@@ -58,7 +58,7 @@ def translate(translation: Translation) -> None:
         translation.protect_from_eviction(
             pod
             for pod in pods
-            if annotation_or_label(pod, volcano.PREEMPTABLE) not in volcano.PREEMPTABLE_VALUES
+            if annotation_or_label(pod, volcano_keys.PREEMPTABLE) not in volcano_keys.PREEMPTABLE_VALUES
         )
         _, _, group_name = key.partition("/")
         gang = Gang(group_name, max(spec.min_member - succeeded[key], 0), pods)
@@ -107,19 +107,19 @@ def _jobs_of_ungrouped_pods(translation: Translation, members: dict[str, list[Po
     in_groups = {pod.key for pods in members.values() for pod in pods}
     has_objects = bool(members or translation.objects(volcano.VolcanoQueue))
     for pod in translation.pods:
-        if pod.spec.scheduler_name != volcano.SCHEDULER or pod.key in in_groups:
+        if pod.spec.scheduler_name != volcano_keys.SCHEDULER or pod.key in in_groups:
             continue
         # Without any other sign of Volcano, this is a pod of an unknown scheduler.
         names = (*pod_requests(pod), *pod.metadata.annotations, *pod.metadata.labels)
         if has_objects or any("volcano.sh/" in name for name in names):
-            translation.schedulers.add(volcano.SCHEDULER)
+            translation.schedulers.add(volcano_keys.SCHEDULER)
             translation.manage(ManagedJob("Volcano", pod.key), [pod])
             jobs.append(_queued_job(translation, "", [pod]))
     return jobs
 
 
 def _queued_job(translation: Translation, queue: str, pods: list[Pod]) -> QueuedJob:
-    name = queue or annotation_or_label(pods[0], volcano.QUEUE) or volcano.DEFAULT_QUEUE
+    name = queue or annotation_or_label(pods[0], volcano_keys.QUEUE) or volcano_keys.DEFAULT_QUEUE
     return QueuedJob(name, max(translation.current(pod).priority for pod in pods), pods)
 
 
@@ -130,7 +130,8 @@ def _add_groups_and_pods_of_jobs(
     groups = translation.objects(volcano.VolcanoPodGroup)
     group_by_owner = {owner_key(group): group.name for group in groups.values()}
     group_named_by_pods = {
-        owner_key(pod): annotation_or_label(pod, *volcano.GROUP_NAMES) for pod in translation.snapshot.pods
+        owner_key(pod): annotation_or_label(pod, *volcano_keys.GROUP_NAMES)
+        for pod in translation.snapshot.pods
     }
     pod_demands = []
     for key, job in translation.objects(volcano.VolcanoJob).items():
@@ -162,15 +163,15 @@ def _add_annotated_groups(
     """Add the groups that Volcano would create for workloads with a minimum size annotation."""
     snapshot = translation.snapshot
     if not any(
-        annotation_or_label(item, volcano.MIN_MEMBER)
+        annotation_or_label(item, volcano_keys.MIN_MEMBER)
         for item in (*snapshot.jobs, *snapshot.deployments, *snapshot.stateful_sets)
     ):
         return
     owners = Owners(snapshot)
     existing = {owner_key(pods[0]): key for key, pods in members.items()}  # an owner has one group
     for pod in translation.pods:
-        owner = None if annotation_or_label(pod, *volcano.GROUP_NAMES) else owners.of(pod)
-        if owner and (minimum := translation.read_count(owners.top(pod) or owner, volcano.MIN_MEMBER)):
+        owner = None if annotation_or_label(pod, *volcano_keys.GROUP_NAMES) else owners.of(pod)
+        if owner and (minimum := translation.read_count(owners.top(pod) or owner, volcano_keys.MIN_MEMBER)):
             key = existing.get(owner_key(pod), owner.key)
             specs.setdefault(key, volcano.VolcanoGroupSpec(min_member=minimum))
             members.setdefault(key, []).append(pod)
@@ -190,8 +191,8 @@ def _group_of(job: volcano.VolcanoJobSpec) -> volcano.VolcanoGroupSpec:
             policies.append(
                 volcano.SubGroupPolicy(
                     name=name,
-                    label_selector=LabelSelector(match_labels={volcano.TASK: name}),
-                    match_label_keys=(volcano.PARTITION,),
+                    label_selector=LabelSelector(match_labels={volcano_keys.TASK: name}),
+                    match_label_keys=(volcano_keys.PARTITION,),
                     sub_group_size=policy.partition_size,
                     min_sub_groups=policy.min_partitions,
                     network_topology=policy.network_topology,
@@ -222,14 +223,14 @@ def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[PodDemand]:
         size = task.partition_policy.partition_size if task.partition_policy else task.replicas or 1
         for first in range(0, task.replicas, size):
             labels = {
-                volcano.TASK: name,
-                volcano.PARTITION: str(first // size),
+                volcano_keys.TASK: name,
+                volcano_keys.PARTITION: str(first // size),
                 "volcano.sh/job-name": job.name,
                 "volcano.sh/job-namespace": job.namespace,
             }
             replicas = min(size, task.replicas - first)
             yield PodDemand(
-                job, f"{job.name}-{name}", template, replicas, labels, {volcano.GROUP_NAMES[0]: group}
+                job, f"{job.name}-{name}", template, replicas, labels, {volcano_keys.GROUP_NAMES[0]: group}
             )
 
 
@@ -262,9 +263,9 @@ def _split_gang(
     # Volcano ignores task minimums that add up to more than minMember.
     minimums = spec.min_task_member if sum(spec.min_task_member.values()) <= gang.minimum else {}
     tasks_in_subgroups = {
-        annotation_or_label(pod, volcano.TASK) for child in children for pod in child.members
+        annotation_or_label(pod, volcano_keys.TASK) for child in children for pod in child.members
     }
-    tasks = group_pods_by(rest, lambda pod: annotation_or_label(pod, volcano.TASK))
+    tasks = group_pods_by(rest, lambda pod: annotation_or_label(pod, volcano_keys.TASK))
     children += [
         Gang(name, n, tasks.pop(name, []))
         for name, n in minimums.items()

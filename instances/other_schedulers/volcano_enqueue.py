@@ -8,7 +8,7 @@ Source: volcano pkg/scheduler/plugins/proportion and overcommit (JobEnqueueableF
 
 from collections import Counter, defaultdict
 
-from ...models.kubernetes import volcano
+from ...models.kubernetes import volcano, volcano_keys
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import in_units, pod_requests
 from .translation import Translation
@@ -19,7 +19,7 @@ _CLUSTER = ""  # the scope that holds all queues
 def warn_of_reservations(translation: Translation, members: dict[str, list[Pod]]) -> None:
     """Add a caveat to the pods of each pending group that Inqueue groups leave too little of a resource."""
     groups = translation.objects(volcano.VolcanoPodGroup)
-    queue_of = {key: group.spec.queue or volcano.DEFAULT_QUEUE for key, group in groups.items()}
+    queue_of = {key: group.spec.queue or volcano_keys.DEFAULT_QUEUE for key, group in groups.items()}
     reserved: dict[str, Counter[str]] = defaultdict(Counter)
     for key, group in groups.items():
         if group.status.phase == "Inqueue":

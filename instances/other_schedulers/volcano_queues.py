@@ -11,7 +11,8 @@ from typing import Final
 
 from ...models.kubernetes.queueing import NO_PRIORITY, UNQUEUED, Charge
 from ...models.kubernetes.requests import in_units, pod_requests
-from ...models.kubernetes.volcano import DEFAULT_QUEUE, VolcanoQueue
+from ...models.kubernetes.volcano import VolcanoQueue
+from ...models.kubernetes.volcano_keys import DEFAULT_QUEUE
 from ...models.quota_tree import Quota, QuotaUsage, quota_name
 from .queued_jobs import QueuedJob, queue_parents
 from .translation import Translation

@@ -5,8 +5,10 @@ also share their memory, which later steps use to recognise them. Anything doubt
 validation, which reports the errors.
 """
 
+from __future__ import annotations
+
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
@@ -19,11 +21,13 @@ from ...models.validation.creation import creation_errors
 from ...models.validation.creation.devices import new_counter_set_errors, new_device_errors, new_slice_errors
 from ...models.validation.creation.metadata import new_metadata_errors
 from ...models.validation.creation.names import label_name_error
-from ...models.validation.faults import FieldErrors
 from ...models.validation.resource_api import claim_status_errors, device_errors, slice_errors
 from .part_templates import M, TemplateReader, Templates, ascii_text
-from .timestamps import NewestTimestamp
 from .unknown_fields import shape_of
+
+if TYPE_CHECKING:
+    from ...models.validation.faults import FieldErrors
+    from .timestamps import NewestTimestamp
 
 _exact_text: Final = partial(orjson.dumps, option=orjson.OPT_PASSTHROUGH_DATETIME)
 

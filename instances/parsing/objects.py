@@ -8,16 +8,18 @@ to it. A *row* is a kind's entry in the table of operators' workload kinds, whic
 WorkloadKind objects. A CronJob or workflow is replaced by the objects that it would *submit* first.
 """
 
+from __future__ import annotations
+
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator
-from typing import Any, Final, TypeVar, cast
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 from ...models.errors import InputError
+from ...models.kubernetes import custom_workloads
 from ...models.kubernetes.admission import PriorityClasses, admit_pods, was_admitted
 from ...models.kubernetes.base import ParseCache, share_fields_sets
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
-from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload, upstream_path
 from ...models.kubernetes.defaulting import default_pod
 from ...models.kubernetes.field_paths import PathError, value_at
 from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, find_kind, qualified_kind
@@ -26,14 +28,13 @@ from ...models.kubernetes.meta import KubeObject, generated_name, generated_name
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.snapshot_info import SnapshotInfo
-from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind, WorkloadKindSpec
-from ...models.lifecycle.owners import OWNER_MODELS
+from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable, WorkloadKind, WorkloadKindSpec
 from ...models.name_patterns import NamePattern
 from ...models.notes import Note, first_few
 from ...models.validation import ExceedsLimitError, check, check_new, title
 from ...models.validation.reading import read
 from ...runtime.progress import ProgressListener, ignore_progress
-from .device_objects import DeviceReader
+from . import device_objects
 from .documents import read_documents
 from .evidence import Evidence
 from .files import MemberName
@@ -65,6 +66,9 @@ from .unknown_fields import UnknownFields, shape_of, unknown_fields, with_misspe
 from .unmodelled_names import kind_record, with_known_values, with_kubernetes_fields, with_project_fields
 from .unread_kinds import UnreadKinds, intended_kind
 
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
 AnyObject = KubeObject | KubeSchedulerConfiguration
 T = TypeVar("T", bound=AnyObject)
 
@@ -72,7 +76,7 @@ T = TypeVar("T", bound=AnyObject)
 PROGRESS_INTERVAL: Final = 256
 # The resourceVersion of an object that has none, or that is in a file which the user named.
 _NO_VERSION: Final = 0
-_WORKLOADS: Final = (*OWNER_MODELS.values(), CustomWorkload)
+_DEVICE_KINDS: Final = ("ResourceSlice", "ResourceClaim")
 
 
 class Objects:
@@ -136,11 +140,8 @@ class Objects:
         self.timestamps = NewestTimestamp()
         self._parse_cache = ParseCache()
         self._replicas = ReplicaReader(self._parse_cache, self.timestamps)
-        self._device_readers = {
-            stored: DeviceReader(self._parse_cache, self.timestamps, stored=stored)
-            for stored in (False, True)
-        }
         self._items: dict[type, dict[tuple[str, str], tuple[str, str, Any]]] = defaultdict(dict)
+        self._models: dict[str, type[Any]] = {}  # by qualified kind, for those that the input has
         self._versions: dict[tuple[str, str], int] = {}  # (kind, key) -> highest resourceVersion
         self._changed: set[tuple[str, str]] = set()  # the objects that occur in several versions
         self.skipped: list[str] = []
@@ -152,6 +153,13 @@ class Objects:
         self._table = KindTable()
         # Objects of unknown kinds that have containers, by kind and version, in case a WorkloadKind follows.
         self._undeclared: dict[tuple[str, str], list[tuple[str, str, dict[str, Any]]]] = {}
+
+    @cached_property
+    def _device_readers(self) -> dict[bool, device_objects.DeviceReader]:
+        return {
+            stored: device_objects.DeviceReader(self._parse_cache, self.timestamps, stored=stored)
+            for stored in (False, True)
+        }
 
     def add_file(self, file: str, content: bytes) -> bool:
         """Add the documents of a file, and return whether it has any manifest.
@@ -256,7 +264,7 @@ class Objects:
                 return
             has_pods = row.pod_sets or row.wraps  # in its own templates, or in workloads that it embeds
             if has_pods:
-                model = CustomWorkload
+                model = custom_workloads.CustomWorkload
         if (kind, version) == JOB_TEMPLATE:
             self._add_job_template(raw)
             return
@@ -269,11 +277,13 @@ class Objects:
         if version in REMOVED_VERSIONS and not is_stored(raw):
             raw = with_default_selector(raw)
             self._outdated.append(f"{kind} {value_at(raw, 'metadata.name')}")
-        if model is not Pod and issubclass(model, CustomResource):
+        is_custom = model is not Pod and issubclass(model, CustomResource)
+        if is_custom:
             raw = with_project_fields(raw)
-        if model is CustomWorkload:
+        is_operator_kind = is_custom and model is custom_workloads.CustomWorkload
+        if is_operator_kind:
             try:
-                raw = to_custom_workload(raw, self._table)
+                raw = custom_workloads.to_custom_workload(raw, self._table)
             except PathError as error:
                 raise InputError(file, f"{kind} in {place}", *error.args) from None
         if is_bundle_file(file) and is_stored(raw):  # Rancher's support bundles write "null" for empty values
@@ -281,7 +291,7 @@ class Objects:
         try:
             item = self._validate(file, place, kind, version, model, raw)
         except InputError as error:
-            field = upstream_path(raw, error.field) if model is CustomWorkload else error.field
+            field = custom_workloads.upstream_path(raw, error.field) if is_operator_kind else error.field
             located = type(error)(error.file, error.object, field, error.message)
             if not (self._defers_stored_errors and is_stored(raw)):
                 raise located from None
@@ -291,8 +301,8 @@ class Objects:
             return
         if item is not None:
             self._store(file, place, *item)
-            if isinstance(item[0], _WORKLOADS) and is_stored(raw):
-                self.stored_workloads.add((item[0].kind, item[0].key))
+            if (is_operator_kind or (kind in BUILT_IN_KINDS and not is_custom)) and is_stored(raw):
+                self.stored_workloads.add((kind, item[0].key))
             if model is WorkloadKind:
                 self._read_declared()
 
@@ -335,7 +345,7 @@ class Objects:
         stored = is_stored(raw)
         if model is Pod and (replica := self._replicas.read(raw, stored=stored)) is not None:
             return replica, raw
-        if (slice_or_claim := self._device_readers[stored].read(model, raw)) is not None:
+        if kind in _DEVICE_KINDS and (slice_or_claim := self._device_readers[stored].read(model, raw)):
             return slice_or_claim, raw
         is_known = shape_of(model).knows_all(raw)
         if not is_known and issubclass(model, KubeObject) and model is not WorkloadKind:
@@ -406,6 +416,7 @@ class Objects:
         key = (kind, item.key)
         is_new = key not in self._by_key and not isinstance(file, MemberName)  # with no version to record
         if is_new or self._resolve_duplicate(file, place, key, item, raw):
+            self._models[kind] = model
             self._by_key[key] = self._items[model][key] = (file, place, item)
             if self._on_object is not None:
                 self._on_object(_built(item), raw)
@@ -455,6 +466,7 @@ class Objects:
     def include(self, file: str, item: AnyObject, place: str = "") -> None:
         """Add an object without validation or duplicate checks."""
         key = (qualified_kind(item), item.key)
+        self._models[key[0]] = type(item)
         self._by_key[key] = self._items[type(item)][key] = (file, place, item)
 
     def admit_pods(self, classes: PriorityClasses) -> list[str]:
@@ -501,10 +513,16 @@ class Objects:
             return cast("tuple[T, ...]", self._admitted or self._built_pods(lambda pod: pod))
         return tuple([item for _, _, item in self._items[model].values()])
 
+    def of_kind(self, kind: str) -> tuple[Any, ...]:
+        """Return the objects of a `qualified_kind`. Unlike `of`, it needs no import of their model."""
+        return self.of(self._models[kind]) if kind in self._models else ()
+
     def custom_resources(self) -> tuple[CustomResource, ...]:
         """Return the custom resources, kind by kind."""
-        resources = (item for model in CUSTOM_KINDS.values() for item in self.of(model))
-        return (*resources, *self.of(CustomWorkload))
+        if all(kind in KINDS for kind in self._models):
+            return ()
+        resources = (item for kind in CUSTOM_KINDS for item in self.of_kind(".".join(kind)))
+        return (*resources, *self.of(custom_workloads.CustomWorkload))
 
     def with_files(self, model: type[T]) -> list[tuple[str, T]]:
         """Return a (file, object) pair for each object of a kind."""

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ...models.kubernetes.field_paths import value_at
-from ...models.kubernetes.kinds import API_GROUPS, KINDS
+from ...models.kubernetes.kinds import KINDS, api_groups
 from .json_lists import LazyItems
 
 SEQUENCES: Final = (list, tuple, LazyItems)
@@ -104,7 +104,7 @@ def resembles_manifest(file: str, content: bytes) -> bool:
     """
     content = content.replace(b"\0", b"")  # UTF-16
     groups = {group.decode() for group in _API_VERSION.findall(content)}
-    if "cluster-resources/custom-resources/" in file or (groups and not groups & API_GROUPS):
+    if "cluster-resources/custom-resources/" in file or (groups and not groups & api_groups()):
         return False
     return bool(_MANIFEST_FILE.search(file) or _MANIFEST_KEY.search(content))
 

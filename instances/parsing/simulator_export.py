@@ -12,9 +12,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from ...models.errors import InputError
-from ...models.kubernetes.kai import KaiPodGroup, KaiQueue, KaiTopology
+from ...models.kubernetes import kai
 from ...models.kubernetes.kinds import KINDS
-from ..dump import plural_of
+from .. import dump
 
 _KINDS: Final = {
     "namespaces": ("v1", "Namespace"),
@@ -75,7 +75,6 @@ _NATIVE: Final = (
     *("Node", "Pod", "PriorityClass", "PersistentVolume", "PersistentVolumeClaim", "StorageClass"),
     *("CSIStorageCapacity", "CSIDriver", "ResourceClaim", "ResourceSlice", "DeviceClass"),
 )
-_MODELS: Final = (*(KINDS[kind] for kind in _NATIVE), KaiPodGroup, KaiQueue, KaiTopology)
 
 
 def kai_objects(file: str, document: Any) -> list[Any] | None:
@@ -86,10 +85,10 @@ def kai_objects(file: str, document: Any) -> list[Any] | None:
     # The field of a kind is its plural in camel case: `podGroups` for PodGroup, whose plural is `podgroups`.
     field_by_plural = {str(field).lower(): field for field in lists}
     items = []
-    for model in _MODELS:
+    for model in (*(KINDS[kind] for kind in _NATIVE), kai.KaiPodGroup, kai.KaiQueue, kai.KaiTopology):
         kind = model.model_fields["kind"].default
         type_fields = {"kind": kind, "apiVersion": model.model_fields["api_version"].default}
-        field = field_by_plural.get(plural_of(kind), "")
+        field = field_by_plural.get(dump.plural_of(kind), "")
         listed = lists.get(field) or []
         if not isinstance(listed, list):
             raise InputError(file, "", f"rawObjects.{field}", "must be a list, as KAI's snapshot has it")

@@ -15,16 +15,15 @@ from pydantic.fields import FieldInfo
 
 from ...models.ecosystem.platform_tables import KUBERNETES, has_no_effect
 from ...models.errors import InputError
+from ...models.kubernetes import custom_workloads
 from ...models.kubernetes.custom import CustomPart
-from ...models.kubernetes.custom_workloads import upstream_path
-from ...models.kubernetes.resource_api import Device
 from ...models.kubernetes.upstream_fields import ENUMERATIONS, UNREAD_FIELDS
 from ...models.notes import Note
 
 _MAX_NOTES: Final = 5
 _MISSPELT: Final = 0.85  # similarity from which an unread field of a custom resource is reported
-# Parts of earlier versions, which the models read in the shape of the newest one.
-_EARLIER_PARTS: Final[Mapping[tuple[str, str], type[BaseModel]]] = {("Device", "basic"): Device}
+# By model, the part in which earlier versions nest its fields.
+_EARLIER_WRAPPERS: Final = {"Device": "basic"}
 # The content of these has a different kind for each plugin.
 _UNCHECKED_PARTS: Final = frozenset((("PluginConfig", "args"),))
 _MOUNTS: Final = "volumeMounts"  # numerous and almost unread, so not checked
@@ -64,7 +63,7 @@ class UnknownFields:
                 self._first[kind] = (
                     file,
                     title(),
-                    unknown_field._replace(path=upstream_path(raw, unknown_field.path)),
+                    unknown_field._replace(path=custom_workloads.upstream_path(raw, unknown_field.path)),
                 )
         return bool(unknown)
 
@@ -201,9 +200,8 @@ class Shape:
             self.enumerations["disruptionMode"] += tuple(early_modes)
         for name, text in ENUMERATIONS.get(self.model.__name__, {}).items():
             self.enumerations[name] = tuple(text.split())
-        annotations.update(
-            {name: part for (model, name), part in _EARLIER_PARTS.items() if model == self.model.__name__}
-        )
+        if wrapper := _EARLIER_WRAPPERS.get(self.model.__name__):
+            annotations[wrapper] = self.model
         for name, annotation in annotations.items():
             part_model = next(_models(annotation), None)
             if part_model is not None and (self.model.__name__, name) not in _UNCHECKED_PARTS:

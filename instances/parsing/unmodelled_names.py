@@ -13,8 +13,8 @@ from pydantic import BaseModel
 
 from ...models.ecosystem.platform_tables import WEBHOOKS, may_hold_resources
 from ...models.ecosystem.projects import project_of_unmodelled_kind, unmodelled_fields, unmodelled_keys
+from ...models.kubernetes import custom_workloads
 from ...models.kubernetes.annotations import UNMODELLED
-from ...models.kubernetes.custom_workloads import has_finished, is_reduced
 from ...models.kubernetes.eviction_webhooks import webhook_record
 from ...models.kubernetes.field_paths import value_at
 from .recognition import is_stored
@@ -27,7 +27,7 @@ _DEFINING_FIELDS: Final = ("operator", "effect", "whenUnsatisfiable")
 
 def with_project_fields(raw: dict[str, Any]) -> dict[str, Any]:
     """Record the fields of a custom resource that its support table does not cover."""
-    return raw if is_reduced(raw) else _recorded(raw, _project_fields(raw))
+    return raw if custom_workloads.is_reduced(raw) else _recorded(raw, _project_fields(raw))
 
 
 def _project_fields(raw: Mapping[str, Any]) -> Iterator[str]:
@@ -124,7 +124,7 @@ def kind_record(kind: str, api_version: str, raw: Mapping[str, Any]) -> dict[str
     project = project_of_unmodelled_kind(kind, group)
     if project is None or (kind in project.triggers and not value_at(raw, project.triggers[kind])):
         return None
-    if has_finished(raw):
+    if custom_workloads.has_finished(raw):
         return None
     name = f"{kind.lower()}.{group}"
     spec: dict[str, Any] = {"kind": kind, "group": group}

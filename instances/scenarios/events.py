@@ -172,7 +172,7 @@ def _reference(section: Section, field: str, kinds: Sequence[str]) -> tuple[str,
     return kind, key
 
 
-_MODELS: Final = KINDS | {kind: CustomWorkload for kind, _ in OPERATOR_KINDS if kind not in KINDS}
+_MODELS: Final = dict(KINDS) | {kind: CustomWorkload for kind, _ in OPERATOR_KINDS if kind not in KINDS}
 
 
 def check_event_targets(

@@ -2,36 +2,33 @@
 
 from __future__ import annotations
 
-from dataclasses import fields, replace
+from dataclasses import replace
 from functools import cache
-from typing import TYPE_CHECKING, Any, get_args, get_type_hints
+from typing import TYPE_CHECKING, Any
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.kai import KaiQueue
+from ...models.kubernetes.kinds import object_model
 from ...models.kubernetes.kueue_queues import ClusterQueue, Cohort
-from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.short_names import SHORT_NAMES, is_name_of_kind
-from ...models.snapshot import Snapshot
+from ...models.snapshot import OBJECT_FIELDS, Snapshot
 from ...models.validation import title
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from ...models.kubernetes.meta import KubeObject
+
 
 @cache
 def _kinds_by_name() -> dict[str, tuple[type[KubeObject], str]]:
     """Map each lower-case name of a kind to its model and snapshot field."""
-    hints = get_type_hints(Snapshot)
     kinds: dict[str, tuple[type[KubeObject], str]] = {}
-    for item in fields(Snapshot):
-        model = next(iter(get_args(hints[item.name])), None)  # Pod, for a field of type tuple[Pod, ...]
-        if isinstance(model, type) and issubclass(model, KubeObject):
-            singular = model.model_fields["kind"].default.lower()
-            plural = item.name.replace("_", "")  # the field `stateful_sets` gives kubectl's "statefulsets"
-            for name in (singular, plural):
-                kinds[name] = (model, item.name)
+    for kind, field in OBJECT_FIELDS.items():
+        plural = field.replace("_", "")  # the field `stateful_sets` gives kubectl's "statefulsets"
+        kinds[kind.lower()] = kinds[plural] = (object_model(kind), field)
     # `find` compares kinds, so KaiQueue also finds Volcano's queues, whose kind is Queue too.
     for queue in (ClusterQueue, Cohort, KaiQueue):
         kind = queue.model_fields["kind"].default.lower()

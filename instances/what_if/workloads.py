@@ -13,11 +13,10 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.controllers import Deployment, ReplicaSet
+from ...models.kubernetes.controllers import Deployment, PodOwner, ReplicaSet
 from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.owners import (
     Owners,
-    PodOwner,
     as_pod_owner,
     is_active,
     owner_key,

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Final
 
 from ..kubernetes import jobset
-from ..kubernetes.kueue import MULTI_KUEUE
+from ..kubernetes.kueue_keys import MULTI_KUEUE
 from .table import CLEANUP, FOREIGN, NETWORK, RECORD, RUNTIME, Names, Project
 
 _EDITS: Final = "applies only to an edited template"

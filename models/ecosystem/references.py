@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from ..kubernetes import coscheduling, kai, kueue, volcano
+from ..kubernetes import coscheduling, kai, kai_keys, kueue, kueue_keys, volcano, volcano_keys
 from ..kubernetes.admission_policies import RuntimeClass
 from ..kubernetes.kueue_queues import ClusterQueue, Cohort, LocalQueue, WorkloadPriorityClass
 from ..kubernetes.meta import KubeObject
@@ -20,14 +20,14 @@ _Reference = tuple[type[KubeObject], str | None]
 
 # The labels and annotations whose value names an object.
 _NAMING_KEYS: Final[dict[str, type[KubeObject]]] = {
-    kueue.QUEUE: LocalQueue,
-    kueue.PRIORITY_CLASS: WorkloadPriorityClass,
-    **dict.fromkeys((kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME), kueue.KueueWorkload),
-    **dict.fromkeys(volcano.GROUP_NAMES, volcano.VolcanoPodGroup),
-    volcano.QUEUE: volcano.VolcanoQueue,
-    kai.GROUP_NAME: kai.KaiPodGroup,
-    kai.QUEUE: kai.KaiQueue,
-    kai.TOPOLOGY: kai.KaiTopology,
+    kueue_keys.QUEUE: LocalQueue,
+    kueue_keys.PRIORITY_CLASS: WorkloadPriorityClass,
+    **dict.fromkeys((kueue_keys.WORKLOAD, kueue_keys.PREBUILT, kueue_keys.GROUP_NAME), kueue.KueueWorkload),
+    **dict.fromkeys(volcano_keys.GROUP_NAMES, volcano.VolcanoPodGroup),
+    volcano_keys.QUEUE: volcano.VolcanoQueue,
+    kai_keys.GROUP_NAME: kai.KaiPodGroup,
+    kai_keys.QUEUE: kai.KaiQueue,
+    kai_keys.TOPOLOGY: kai.KaiTopology,
     coscheduling.GROUP_LABEL: coscheduling.CoschedulingPodGroup,
 }
 
@@ -105,7 +105,7 @@ def _named_by(item: KubeObject) -> Iterator[_Reference]:
         case kueue.ResourceFlavor():
             yield kueue.KueueTopology, item.spec.topology_name
         case volcano.VolcanoJob() | volcano.VolcanoPodGroup():
-            yield volcano.VolcanoQueue, item.spec.queue or volcano.DEFAULT_QUEUE
+            yield volcano.VolcanoQueue, item.spec.queue or volcano_keys.DEFAULT_QUEUE
         case volcano.VolcanoQueue():
             yield volcano.VolcanoQueue, item.spec.parent
         case kai.KaiPodGroup():
@@ -118,8 +118,10 @@ def _named_by(item: KubeObject) -> Iterator[_Reference]:
 
 def _named_by_pod(pod: Pod) -> Iterator[_Reference]:
     spec, keys = pod.spec, {*pod.metadata.labels, *pod.metadata.annotations}
-    if spec.scheduler_name == volcano.SCHEDULER and keys.isdisjoint((volcano.QUEUE, *volcano.GROUP_NAMES)):
-        yield volcano.VolcanoQueue, volcano.DEFAULT_QUEUE
+    if spec.scheduler_name == volcano_keys.SCHEDULER and keys.isdisjoint(
+        (volcano_keys.QUEUE, *volcano_keys.GROUP_NAMES)
+    ):
+        yield volcano.VolcanoQueue, volcano_keys.DEFAULT_QUEUE
     yield PriorityClass, spec.priority_class_name
     yield RuntimeClass, spec.runtime_class_name
     if spec.scheduling_group:

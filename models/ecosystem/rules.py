@@ -5,6 +5,8 @@ such as nodes, have a *scope*: they apply to all pods of one project, to all wit
 or to all that are yet to pass admission.
 """
 
+from __future__ import annotations
+
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -13,25 +15,28 @@ from functools import cached_property
 from typing import Final
 
 from ..input_gaps import gap_of_unlisted, unlisted_cause
-from ..kubernetes.admission_policies import LimitRange, ResourceQuota
+from ..kubernetes import (
+    admission_policies,
+    controllers,
+    custom_workloads,
+    karpenter,
+    kueue,
+    resource_api,
+    storage,
+    volcano,
+)
 from ..kubernetes.annotations import UNMODELLED
-from ..kubernetes.controllers import Job, Namespace, Service
 from ..kubernetes.custom import UnmodelledKind, UnmodelledKindSpec
-from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.gpu_sharing import SHARE_CLAIM
-from ..kubernetes.karpenter import EC2NodeClass, NodeClaim, NodePool
-from ..kubernetes.kueue import KueueWorkload
 from ..kubernetes.meta import KubeObject
 from ..kubernetes.node import Node
 from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..kubernetes.policy import PodDisruptionBudget
-from ..kubernetes.resource_api import DeviceClass, DeviceTaintRule, ResourceSlice
-from ..kubernetes.storage import CSINode, CSIStorageCapacity, VolumeAttachment
-from ..kubernetes.volcano import HyperNode, VolcanoJob
 from ..kubernetes.workload_kinds import BUILT_IN_KINDS, WORKLOAD_KINDS, KindTable
-from ..lifecycle.jobs import has_ended
-from ..lifecycle.owners import PodOwner, is_made_up
+from ..lifecycle import jobs
+from ..lifecycle.owners import is_made_up
 from ..snapshot import OBJECT_FIELDS, Snapshot
+from . import references
 from .node_tables import HAMI, KARPENTER
 from .operator_tables import TRAINER
 from .platform_tables import KUBERNETES_KINDS, OPENSHIFT, OTHERS, WEBHOOKS, may_hold_resources
@@ -45,7 +50,6 @@ from .projects import (
     unmodelled_keys,
 )
 from .queue_tables import KAI, VOLCANO
-from .references import References
 from .releases import newer_releases
 from .table import Project, Support
 
@@ -112,7 +116,7 @@ class UnmodelledRules:
 
     def __init__(self, snapshot: Snapshot, new_objects: Iterable[KubeObject] = ()) -> None:
         self._snapshot = snapshot
-        fields = (name for model, name in OBJECT_FIELDS.items() if model is not Pod)
+        fields = (name for kind, name in OBJECT_FIELDS.items() if kind != "Pod")
         self._objects: list[KubeObject] = [item for name in fields for item in getattr(snapshot, name)]
         self._objects += (*snapshot.custom_resources, *new_objects)
         self._inherited: dict[int, tuple[set[str], set[str]]] = {}  # names and scopes, by an object's id
@@ -161,7 +165,15 @@ class UnmodelledRules:
         names = {name for rules in self._shared.values() for name in rules} - self.shared(KARPENTER.name)
         for item in (*self._objects, *self._snapshot.pods):
             if not (
-                isinstance(item, Node | Service | NodePool | NodeClaim | EC2NodeClass) or _has_ended(item)
+                isinstance(
+                    item,
+                    Node
+                    | controllers.Service
+                    | karpenter.NodePool
+                    | karpenter.NodeClaim
+                    | karpenter.EC2NodeClass,
+                )
+                or _has_ended(item)
             ):
                 parts = [item] if isinstance(item, Pod) else _templates(item)
                 names.update(names_on(item), *map(names_on, _templates(item)))
@@ -205,8 +217,8 @@ class UnmodelledRules:
         return self._shared.get((scope, namespace), set())
 
     @cached_property
-    def _references(self) -> References:
-        return References(self._snapshot, self._objects)
+    def _references(self) -> references.References:
+        return references.References(self._snapshot, self._objects)
 
     @cached_property
     def _names_by_object(self) -> dict[int, list[str]]:
@@ -233,16 +245,20 @@ class UnmodelledRules:
         """Yield the scope, namespace and name of each rule on a shared object."""
         for item in self._objects if self._names_by_object else ():
             for name in self._names_by_object.get(id(item), ()):
-                if isinstance(item, Node | Namespace):
+                if isinstance(item, Node | controllers.Namespace):
                     scope = support.project.name if (support := key_support(name)) else _ALL_PODS
-                    yield scope, item.name if isinstance(item, Namespace) else "", name
-                elif isinstance(item, HyperNode):
+                    yield scope, item.name if isinstance(item, controllers.Namespace) else "", name
+                elif isinstance(item, volcano.HyperNode):
                     yield VOLCANO.name, "", name
-                elif isinstance(item, ResourceQuota | LimitRange):
+                elif isinstance(item, admission_policies.ResourceQuota | admission_policies.LimitRange):
                     yield _NEW_PODS, item.namespace, name
-                elif isinstance(item, CSINode | CSIStorageCapacity | VolumeAttachment):
+                elif isinstance(
+                    item, storage.CSINode | storage.CSIStorageCapacity | storage.VolumeAttachment
+                ):
                     yield _VOLUMES, "", name
-                elif isinstance(item, ResourceSlice | DeviceClass | DeviceTaintRule):
+                elif isinstance(
+                    item, resource_api.ResourceSlice | resource_api.DeviceClass | resource_api.DeviceTaintRule
+                ):
                     # Devices can use a node's resources, or serve pods that have no claim.
                     has_extended = any(c.spec.extended_resource_name for c in self._snapshot.device_classes)
                     yield _ALL_PODS if has_extended or "nodeAllocatable" in name else _DEVICES, "", name
@@ -309,21 +325,25 @@ def selects_namespaces(pod: Pod) -> bool:
 
 
 def _has_ended(item: KubeObject) -> bool:
-    if isinstance(item, CustomWorkload):
+    if isinstance(item, custom_workloads.CustomWorkload):
         return item.spec.dormant
-    if isinstance(item, KueueWorkload):
+    if isinstance(item, kueue.KueueWorkload):
         return any((each.type, each.status) == ("Finished", "True") for each in item.status.conditions)
-    return item.is_terminal if isinstance(item, Pod) else isinstance(item, Job) and has_ended(item)
+    return (
+        item.is_terminal
+        if isinstance(item, Pod)
+        else isinstance(item, controllers.Job) and jobs.has_ended(item)
+    )
 
 
 def _templates(item: KubeObject) -> list[PodTemplateSpec]:
-    if isinstance(item, CustomWorkload):
+    if isinstance(item, custom_workloads.CustomWorkload):
         return [pod_set.template for pod_set in item.spec.reduced_pod_sets]
-    if isinstance(item, KueueWorkload):
+    if isinstance(item, kueue.KueueWorkload):
         return [pod_set.template for pod_set in item.spec.pod_sets]
-    if isinstance(item, VolcanoJob):
+    if isinstance(item, volcano.VolcanoJob):
         return [task.template for task in item.spec.tasks]
-    return [item.spec.template] if isinstance(item, PodOwner) and item.spec.template else []
+    return [item.spec.template] if isinstance(item, controllers.PodOwner) and item.spec.template else []
 
 
 def _scopes(item: KubeObject) -> set[str]:

@@ -6,10 +6,12 @@ list names separated by spaces, with braces for a common prefix: `a.{b c}` stand
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from fnmatch import fnmatchcase
 from functools import cached_property
 from typing import Final, Literal, get_args
+
+from ..lazy_dataclass import dataclass
 
 Support = Literal["modelled", "partial", "harmless", "evictions", "purchases", "simulations", "unmodelled"]
 QUIET: Final = ("modelled", "partial", "harmless")
@@ -94,7 +96,13 @@ class Names:
         """Return the listed name or pattern that covers a name; empty if there is none."""
         if name in self.support:
             return name
-        return next((item for item in self.support if "*" in item and fnmatchcase(name, item)), "")
+        return next((item for item in self.support if _matches(name, item)), "")
+
+
+def _matches(name: str, entry: str) -> bool:
+    """Whether an entry is a pattern that covers a name. The prefix saves compiling most patterns."""
+    prefix, star, _ = entry.partition("*")
+    return bool(star) and name.startswith(prefix) and fnmatchcase(name, entry)
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)

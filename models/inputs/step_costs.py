@@ -6,10 +6,12 @@ A step is one change that may let a pod be scheduled, such as adding a toleratio
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from fractions import Fraction
 from types import MappingProxyType
 from typing import Final
+
+from ..lazy_dataclass import dataclass
 
 MAX_SKEW: Final = "maxSkew"
 MIN_DOMAINS: Final = "minDomains"

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from . import gpu_sharing, jobset, kai, kueue, lws, volcano
+from . import gpu_sharing, jobset, kai_keys, kueue_keys, lws, volcano_keys
 
 BIND_COMPLETED: Final = "pv.kubernetes.io/bind-completed"
 SELECTED_NODE: Final = "volume.kubernetes.io/selected-node"
@@ -48,28 +48,34 @@ UNMODELLED: Final = "kubestow/unmodelled"
 """Set when reading an object with unmodelled fields: their names, separated by spaces."""
 
 GANG_NAMES: Final = (
-    kueue.QUEUE,
-    kueue.WORKLOAD,
-    kueue.PREBUILT,
-    kueue.GROUP_NAME,
-    kueue.ROLE_HASH,
-    kueue.SET_GROUP,
-    kueue.WORKLOAD_SLICE_NAME,
-    volcano.QUEUE,
-    *volcano.GROUP_NAMES,
-    volcano.TASK,
-    kai.GROUP_NAME,
-    kai.TOPOLOGY,
+    kueue_keys.QUEUE,
+    kueue_keys.WORKLOAD,
+    kueue_keys.PREBUILT,
+    kueue_keys.GROUP_NAME,
+    kueue_keys.ROLE_HASH,
+    kueue_keys.SET_GROUP,
+    kueue_keys.WORKLOAD_SLICE_NAME,
+    volcano_keys.QUEUE,
+    *volcano_keys.GROUP_NAMES,
+    volcano_keys.TASK,
+    kai_keys.GROUP_NAME,
+    kai_keys.TOPOLOGY,
 )
 """Keys of gang schedulers whose value is a name, such as that of a queue or group."""
-GANG_LEVELS: Final = (kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kai.REQUIRED, kai.PREFERRED)
+GANG_LEVELS: Final = (
+    kueue_keys.REQUIRED,
+    kueue_keys.PREFERRED,
+    kueue_keys.SLICE_LEVEL,
+    kai_keys.REQUIRED,
+    kai_keys.PREFERRED,
+)
 """Keys of gang schedulers whose value is a topology level, that is, a node label."""
 GANG_COUNTS: Final = (
-    kueue.GROUP_TOTAL,
-    kueue.MIN_PARALLELISM,
-    kueue.SLICE_SIZE,
-    kai.MIN_MEMBER,
-    volcano.MIN_MEMBER,
+    kueue_keys.GROUP_TOTAL,
+    kueue_keys.MIN_PARALLELISM,
+    kueue_keys.SLICE_SIZE,
+    kai_keys.MIN_MEMBER,
+    volcano_keys.MIN_MEMBER,
 )
 """Keys of gang schedulers whose value is a number of pods."""
 
@@ -82,13 +88,13 @@ READ_ANNOTATIONS: Final = frozenset(
         *GANG_NAMES,
         *GANG_LEVELS,
         *GANG_COUNTS,
-        kueue.SLICE_LAYERS,
-        kueue.UNCONSTRAINED,
-        kueue.GATED_BY,
-        kai.PREEMPTION_DELAY,
-        kai.LAST_EVICTION,
-        kai.SKIP_GROUPER,
-        volcano.PREEMPTABLE,
+        kueue_keys.SLICE_LAYERS,
+        kueue_keys.UNCONSTRAINED,
+        kueue_keys.GATED_BY,
+        kai_keys.PREEMPTION_DELAY,
+        kai_keys.LAST_EVICTION,
+        kai_keys.SKIP_GROUPER,
+        volcano_keys.PREEMPTABLE,
         NON_PREEMPTIBLE,
         NEEDS_ADMISSION,
         # Devices

@@ -1,6 +1,7 @@
 """Namespaces, services and the controllers that own pods."""
 
-from typing import Annotated, ClassVar, Literal, Self
+from collections.abc import Mapping
+from typing import Annotated, ClassVar, Final, Literal, Self, get_args
 
 from pydantic import AfterValidator, Field, model_validator
 
@@ -275,3 +276,9 @@ class DaemonSet(KubeObject):
     api_version: str = "apps/v1"
     kind: str = "DaemonSet"
     spec: DaemonSetSpec = shared(DaemonSetSpec)
+
+
+PodOwner = ReplicaSet | StatefulSet | ReplicationController | Job | DaemonSet | Deployment
+
+OWNER_MODELS: Final[Mapping[str, type[PodOwner]]] = {model.__name__: model for model in get_args(PodOwner)}
+"""The model of each of the built-in kinds of `workload_kinds`."""

@@ -18,7 +18,7 @@ from .base import Bool, StringMap, Texts, shared
 from .controllers import RollingUpdate
 from .custom import Count, CustomPart, CustomResource, Size
 from .field_paths import PathError, entries_at, value_at
-from .kueue import MULTI_KUEUE
+from .kueue_keys import MULTI_KUEUE
 from .pod import PodTemplateSpec
 from .spark import with_pod_templates
 from .storage import PersistentVolumeClaim

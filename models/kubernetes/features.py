@@ -7,10 +7,11 @@ proposal specifies. A gate that a release does not have yet is off in that relea
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from types import MappingProxyType
 
 from ..errors import OptionError
+from ..lazy_dataclass import dataclass
 from .kube_version import KubeVersion
 
 KNOWN_GATES: Mapping[str, str] = MappingProxyType(

@@ -8,24 +8,6 @@ from .base import Duration, shared
 from .custom import ClusterResource, Count, CustomPart, CustomResource, TopologySpec
 from .meta import Condition
 
-SCHEDULER: Final = "kai-scheduler"
-
-# The keys of KAI's labels and annotations.
-GROUP_NAME: Final = "pod-group-name"
-SUBGROUP: Final = "kai.scheduler/subgroup-name"
-QUEUE: Final = "kai.scheduler/queue"
-NODE_POOL: Final = "kai.scheduler/node-pool"
-PRIORITY_CLASS: Final = "priorityClassName"
-TOPOLOGY: Final = "kai.scheduler/topology"
-REQUIRED: Final = "kai.scheduler/topology-required-placement"
-PREFERRED: Final = "kai.scheduler/topology-preferred-placement"
-MIN_MEMBER: Final = "kai.scheduler/batch-min-member"
-SKIP_GROUPER: Final = "kai.scheduler/skip-podgrouper"
-PREEMPTIBILITY: Final = "kai.scheduler/preemptibility"
-PREEMPTION_DELAY: Final = "kai.scheduler/preemption-delay"
-LAST_EVICTION: Final = "kai.scheduler/last-eviction-timestamp"
-
-PREEMPTIBILITIES: Final = ("preemptible", "non-preemptible", "semi-preemptible")
 _MAX_DEPTH: Final = 16  # of a tree of subgroups
 
 

@@ -1,84 +1,75 @@
-"""The model of each kind that kubestow reads."""
+"""The model of each kind that kubestow reads. It is imported when an input has that kind."""
 
-from collections.abc import Mapping
-from functools import lru_cache
-from typing import Any
+from collections.abc import Iterator, Mapping
+from functools import cache, lru_cache
+from importlib import import_module
+from typing import Any, TypeVar, cast
 
-from . import (
-    admission_policies,
-    config,
-    controllers,
-    coscheduling,
-    kai,
-    karpenter,
-    kubevirt,
-    kueue,
-    kueue_queues,
-    node,
-    pod,
-    policy,
-    resource_api,
-    scheduling,
-    snapshot_info,
-    storage,
-    volcano,
-    workload_kinds,
-)
+from . import custom_workloads, workload_kinds
 from .config import KubeSchedulerConfiguration
-from .custom import CustomResource, UnmodelledKind
-from .custom_workloads import CustomWorkload, is_reduced
-from .eviction_webhooks import EvictionWebhook
-from .kind_names import KIND_NAMES
+from .custom import CustomResource
+from .kind_names import KIND_MODULES
 from .meta import KubeObject
 from .pod_creators import PodCreator, is_pod_creator
 
-_MODULES = (
-    admission_policies,
-    config,
-    controllers,
-    node,
-    pod,
-    policy,
-    resource_api,
-    scheduling,
-    snapshot_info,
-    storage,
-)
+_Key = TypeVar("_Key")
+_Model = TypeVar("_Model")
 
-KINDS: dict[str, type[KubeObject] | type[KubeSchedulerConfiguration]] = {
-    kind: next(getattr(module, kind) for module in _MODULES if hasattr(module, kind)) for kind in KIND_NAMES
-}
+
+class _ModelTable(Mapping[_Key, _Model]):
+    """Models by key, given as `module.Class`. Only reading a value imports its module."""
+
+    def __init__(self, names: Mapping[_Key, str]) -> None:
+        self._names = names
+        self._models: dict[_Key, _Model] = {}
+
+    def __getitem__(self, key: _Key) -> _Model:
+        if key not in self._models:
+            module, name = self._names[key].split(".")
+            self._models[key] = getattr(import_module(f".{module}", __package__), name)
+        return self._models[key]
+
+    def __contains__(self, key: object) -> bool:
+        return key in self._names
+
+    def __iter__(self) -> Iterator[_Key]:
+        return iter(self._names)
+
+    def __len__(self) -> int:
+        return len(self._names)
+
+
+KINDS: Mapping[str, type[KubeObject] | type[KubeSchedulerConfiguration]] = _ModelTable(
+    {kind: f"{module}.{kind}" for kind, module in KIND_MODULES.items()}
+)
 """Kind to class, for every kind that is read."""
 
-_CUSTOM_MODELS: tuple[type[CustomResource], ...] = (
-    kueue.KueueWorkload,
-    kueue.ResourceFlavor,
-    kueue.KueueTopology,
-    kueue_queues.LocalQueue,
-    kueue_queues.ClusterQueue,
-    kueue_queues.Cohort,
-    kueue_queues.WorkloadPriorityClass,
-    volcano.VolcanoQueue,
-    kai.KaiQueue,
-    volcano.VolcanoPodGroup,
-    volcano.VolcanoJob,
-    volcano.HyperNode,
-    kai.KaiPodGroup,
-    kai.KaiTopology,
-    coscheduling.CoschedulingPodGroup,
-    karpenter.NodePool,
-    karpenter.NodeClaim,
-    karpenter.EC2NodeClass,
-    kubevirt.VirtualMachineInstance,
-    workload_kinds.WorkloadKind,
-    UnmodelledKind,
-    EvictionWebhook,
+CUSTOM_KINDS: Mapping[tuple[str, str], type[CustomResource]] = _ModelTable(
+    {
+        ("Workload", "kueue.x-k8s.io"): "kueue.KueueWorkload",
+        ("ResourceFlavor", "kueue.x-k8s.io"): "kueue.ResourceFlavor",
+        ("Topology", "kueue.x-k8s.io"): "kueue.KueueTopology",
+        ("LocalQueue", "kueue.x-k8s.io"): "kueue_queues.LocalQueue",
+        ("ClusterQueue", "kueue.x-k8s.io"): "kueue_queues.ClusterQueue",
+        ("Cohort", "kueue.x-k8s.io"): "kueue_queues.Cohort",
+        ("WorkloadPriorityClass", "kueue.x-k8s.io"): "kueue_queues.WorkloadPriorityClass",
+        ("Queue", "scheduling.volcano.sh"): "volcano.VolcanoQueue",
+        ("Queue", "scheduling.run.ai"): "kai.KaiQueue",
+        ("PodGroup", "scheduling.volcano.sh"): "volcano.VolcanoPodGroup",
+        ("Job", "batch.volcano.sh"): "volcano.VolcanoJob",
+        ("HyperNode", "topology.volcano.sh"): "volcano.HyperNode",
+        ("PodGroup", "scheduling.run.ai"): "kai.KaiPodGroup",
+        ("Topology", "kai.scheduler"): "kai.KaiTopology",
+        ("PodGroup", "scheduling.x-k8s.io"): "coscheduling.CoschedulingPodGroup",
+        ("NodePool", "karpenter.sh"): "karpenter.NodePool",
+        ("NodeClaim", "karpenter.sh"): "karpenter.NodeClaim",
+        ("EC2NodeClass", "karpenter.k8s.aws"): "karpenter.EC2NodeClass",
+        ("VirtualMachineInstance", "kubevirt.io"): "kubevirt.VirtualMachineInstance",
+        ("WorkloadKind", "kubestow"): "workload_kinds.WorkloadKind",
+        ("UnmodelledKind", "kubestow"): "custom.UnmodelledKind",
+        ("EvictionWebhook", "kubestow"): "eviction_webhooks.EvictionWebhook",
+    }
 )
-
-CUSTOM_KINDS: dict[tuple[str, str], type[CustomResource]] = {
-    (model.model_fields["kind"].default, model.model_fields["api_version"].default.partition("/")[0]): model
-    for model in _CUSTOM_MODELS
-}
 """The custom resources that are read, by kind and API group."""
 
 OPERATOR_KINDS = tuple(
@@ -86,11 +77,12 @@ OPERATOR_KINDS = tuple(
 )
 """The kinds and API groups that are read as a `CustomWorkload`."""
 
-API_GROUPS = frozenset(group for _, group in OPERATOR_KINDS) | frozenset(
-    model.model_fields["api_version"].default.rpartition("/")[0]
-    for model in (*KINDS.values(), *CUSTOM_KINDS.values())
-)
-"""The API groups of those kinds; the core group is the empty string."""
+
+@cache
+def api_groups() -> frozenset[str]:
+    """Return the API groups of those kinds; the core group is the empty string."""
+    built_in = (model.model_fields["api_version"].default.rpartition("/")[0] for model in KINDS.values())
+    return frozenset((*built_in, *(group for _, group in (*CUSTOM_KINDS, *OPERATOR_KINDS))))
 
 
 def qualified_kind(item: KubeObject | KubeSchedulerConfiguration) -> str:
@@ -104,8 +96,8 @@ def model_of(raw: Mapping[str, Any]) -> type[KubeObject] | type[KubeSchedulerCon
 
     An operator's workload that is already converted (`is_reduced`) is a `CustomWorkload`, whatever its kind.
     """
-    if is_reduced(raw):
-        return CustomWorkload
+    if custom_workloads.is_reduced(raw):
+        return custom_workloads.CustomWorkload
     kind, api_version = str(raw.get("kind")), str(raw.get("apiVersion"))
     return PodCreator if is_pod_creator(kind, api_version.partition("/")[0]) else find_kind(kind, api_version)
 
@@ -119,9 +111,14 @@ def find_kind(kind: str, api_version: str) -> type[KubeObject] | type[KubeSchedu
     if custom := CUSTOM_KINDS.get((kind, api_version.partition("/")[0])):
         return custom
     if (kind, api_version.partition("/")[0]) in OPERATOR_KINDS:
-        return CustomWorkload
+        return custom_workloads.CustomWorkload
     model = KINDS.get(kind)
     if model is None:
         return None
     model_version: str = model.model_fields["api_version"].default
     return model if model_version.rpartition("/")[0] == api_version.rpartition("/")[0] else None
+
+
+def object_model(kind: str) -> type[KubeObject]:
+    """Return the model of a built-in kind of which a snapshot has a list (`OBJECT_FIELDS`)."""
+    return cast("type[KubeObject]", KINDS[kind])

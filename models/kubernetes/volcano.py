@@ -1,7 +1,7 @@
 """Volcano's resources. Source: volcano.sh/apis (scheduling/v1beta1, batch/v1alpha1, topology/v1alpha1)."""
 
 from collections.abc import Iterable
-from typing import Final, Literal, Self
+from typing import Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
@@ -12,17 +12,6 @@ from .label_selectors import LabelSelector
 from .meta import Condition
 from .pod import PodTemplateSpec
 from .quantity import AmountField
-
-GROUP_NAMES: Final = ("scheduling.k8s.io/group-name", "scheduling.volcano.sh/group-name")
-QUEUE: Final = "scheduling.volcano.sh/queue-name"
-DEFAULT_QUEUE: Final = "default"
-SCHEDULER: Final = "volcano"
-TASK: Final = "volcano.sh/task-spec"
-PARTITION: Final = "volcano.sh/partition-id"
-PREEMPTABLE: Final = "volcano.sh/preemptable"
-PREEMPTABLE_VALUES: Final = ("", "1", "t", "T", "true", "True", "TRUE")
-"""Unset, or true to Go's ParseBool; any other text protects the pod."""
-MIN_MEMBER: Final = "scheduling.volcano.sh/group-min-member"
 
 
 class NetworkTopology(CustomPart):

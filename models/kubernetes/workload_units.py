@@ -3,11 +3,14 @@
 A unit is one copy of a workload's pods, such as one leader and its workers in a LeaderWorkerSet.
 """
 
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from __future__ import annotations
 
+from collections.abc import Iterable
+from dataclasses import field
+
+from ..lazy_dataclass import dataclass
+from . import custom_workloads
 from .custom import CustomResource
-from .custom_workloads import CustomWorkload
 from .pod import Pod
 from .workload_kinds import KindTable, WorkloadKindSpec
 
@@ -31,7 +34,7 @@ class WorkloadUnit:
     kind_spec: WorkloadKindSpec
     key: str
     number: str
-    workload: CustomWorkload | None
+    workload: custom_workloads.CustomWorkload | None
     pods: list[Pod] = field(default_factory=list)
 
     @property
@@ -52,7 +55,9 @@ def workload_units(pods: Iterable[Pod], custom_resources: Iterable[CustomResourc
     """Return the units of the pods whose workload's kind is in the table of `workload_kinds`."""
     objects = list(custom_resources)
     table = KindTable(objects)
-    workloads = {(item.kind, item.key): item for item in objects if isinstance(item, CustomWorkload)}
+    workloads = {
+        (item.kind, item.key): item for item in objects if isinstance(item, custom_workloads.CustomWorkload)
+    }
     units: dict[tuple[str, str, str], WorkloadUnit] = {}
     outside: dict[object, Pod] = {}  # one replica of each workload that has no unit
     for pod in pods:

@@ -13,7 +13,7 @@ from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
-from ..kubernetes import kueue
+from ..kubernetes import kueue_keys
 from ..kubernetes.annotations import DEFAULT_TOLERATIONS, NAMESPACE_NODE_SELECTOR, PROJECT_NODE_SELECTOR
 from ..kubernetes.distributions import Distribution, distribution_of
 from ..kubernetes.pod import Pod, Toleration
@@ -119,7 +119,7 @@ class AdmissionPlugins:
             expected = _resource_tolerations(pod)
             if any(item not in pod.spec.tolerations for item in expected):
                 return False
-            if not expected or kueue.POD_SET in pod.metadata.labels:  # a flavor may have added them
+            if not expected or kueue_keys.POD_SET in pod.metadata.labels:  # a flavor may have added them
                 continue
             template = self._owners.template(pod)
             if template and any(item not in template.spec.tolerations for item in expected):

@@ -4,9 +4,9 @@ from collections import defaultdict
 
 from ..kubernetes.pod import Pod
 from ..snapshot import Snapshot
+from . import pod_factory
 from .daemons import is_daemon
 from .owners import owner_key
-from .pod_factory import PodFactory, from_template
 
 
 def daemons_with_claims(snapshot: Snapshot) -> set[str]:
@@ -42,8 +42,10 @@ def namespaces_over_quota(snapshot: Snapshot, n_nodes: int) -> list[str]:
     daemon_sets = [item for item in snapshot.daemon_sets if item.namespace in limited]
     if not (n_nodes and daemon_sets):
         return []
-    factory = PodFactory(snapshot)
+    factory = pod_factory.PodFactory(snapshot)
     pods: dict[str, list[Pod]] = defaultdict(list)
     for item in daemon_sets:
-        pods[item.namespace].append(factory.admitted(from_template(item, item.spec.template, item.name)))
+        pods[item.namespace].append(
+            factory.admitted(pod_factory.from_template(item, item.spec.template, item.name))
+        )
     return sorted(name for name in pods if factory.quotas.admissible_copies(pods[name])[0] < n_nodes)

@@ -4,16 +4,18 @@ Sources: kubernetes pkg/controller/job; kubernetes-sigs/jobset pkg/controllers/f
 kubernetes-sigs/lws pkg/controllers/pod_controller.go; volcano pkg/controllers/job/state.
 """
 
+from __future__ import annotations
+
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Container, Iterable
 from typing import NamedTuple
 
-from ..kubernetes.controllers import Job, JobStatus
+from ..kubernetes import controllers
 from ..kubernetes.custom import CustomResource
 from ..kubernetes.pod import Pod
 from ..kubernetes.workload_units import workload_units
 from ..snapshot import Snapshot
-from .jobs import after_deletion, as_failed, has_ended
+from . import jobs
 from .owners import Owners, is_built_in, owner_key, with_spec, with_status
 from .restarts import restart_scope, restarts_among
 
@@ -53,7 +55,7 @@ class Deletions:
         owners: Owners,
         resources: Collection[CustomResource],
         pods: Iterable[Pod] = (),
-        update_job: Callable[[Job, Job], None] | None = None,
+        update_job: Callable[[controllers.Job, controllers.Job], None] | None = None,
     ) -> None:
         self._owners = owners
         self._resources = resources
@@ -110,14 +112,14 @@ class Deletions:
         deleted = list(filter(owners.holds_place, deleted))
         effects, failed_jobs = DeletionEffects(set(), set(), set(), {}, []), set()
         for pod in deleted:
-            if isinstance(job := owners.of(pod), Job) and pod.key not in stuck:
+            if (job := owners.of(pod)) and isinstance(job, controllers.Job) and pod.key not in stuck:
                 if preemption and (job.spec.suspend or pod.spec.queueing):
                     continue  # a queue preempts a Job by suspending it
-                if pod.is_terminating and has_ended(job):
+                if pod.is_terminating and jobs.has_ended(job):
                     continue  # the Job itself has deleted it
-                updated = after_deletion(job, pod, self.index_failures[job.key], disruption=disruption)
+                updated = jobs.after_deletion(job, pod, self.index_failures[job.key], disruption=disruption)
                 self._update_job(job, updated)
-                if has_ended(updated):
+                if jobs.has_ended(updated):
                     failed_jobs.add(owner_key(pod))
                 elif updated.status.failed_indexes != job.status.failed_indexes:
                     effects.failed_indexes.add(pod.key)
@@ -146,10 +148,10 @@ class Deletions:
             else:
                 effects.ended.update(keys)
             for job in {
-                each.key: each for each in map(owners.of, unit.pods) if isinstance(each, Job)
+                each.key: each for each in map(owners.of, unit.pods) if isinstance(each, controllers.Job)
             }.values():
-                restarted = job.model_copy(update={"status": JobStatus()})
-                self._update_job(job, restarted if unit.restarts_together else as_failed(job))
+                restarted = job.model_copy(update={"status": controllers.JobStatus()})
+                self._update_job(job, restarted if unit.restarts_together else jobs.as_failed(job))
                 self.index_failures.pop(job.key, None)
         stuck_leaders = {key for key in map(owners.leader_of, pods) if key in stuck}
         keys = {pod.key for pod in deleted} - stuck_leaders - lost

@@ -2,14 +2,14 @@
 
 from typing import Final
 
-from ..kubernetes import coscheduling, gpu_sharing, kai
+from ..kubernetes import coscheduling, gpu_sharing, kai_keys
 from ..kubernetes.annotations import GANG_COUNTS, GANG_LEVELS, GANG_NAMES
 from ..kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ..kubernetes.pod import Pod
 from ..snapshot import Snapshot
 
 # A mark is the key of a label or annotation that Kueue, Volcano, KAI or Coscheduling reads.
-_MARKS: Final = frozenset((*GANG_NAMES, *GANG_LEVELS, *GANG_COUNTS, kai.QUEUE, coscheduling.GROUP_LABEL))
+_MARKS: Final = frozenset((*GANG_NAMES, *GANG_LEVELS, *GANG_COUNTS, kai_keys.QUEUE, coscheduling.GROUP_LABEL))
 
 
 def has_gang_marks(item: Pod | Job | Deployment | ReplicaSet | StatefulSet) -> bool:

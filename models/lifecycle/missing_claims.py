@@ -9,13 +9,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from ..kubernetes import resource_api
 from ..kubernetes.meta import KubeObject
 from ..kubernetes.pod import Pod
-from ..kubernetes.resource_api import ResourceClaim
 from ..kubernetes.scheduling import PodGroup
 from ..snapshot import Snapshot
+from . import pod_factory
 from .owners import stable_uid, with_status
-from .pod_factory import PodFactory
 
 CLAIMS_NOT_CREATED: Final = "the input lacks the generated claims of pending pods; use --expand"
 
@@ -25,7 +25,7 @@ def pods_lacking_claims(snapshot: Snapshot) -> list[Pod]:
     pods = list(_pods_with_templates(snapshot.pods))
     if not pods:
         return []
-    factory = PodFactory(snapshot)
+    factory = pod_factory.PodFactory(snapshot)
     return [pod for pod in pods if _claims(factory.with_claims(pod))]
 
 
@@ -40,7 +40,7 @@ def pods_awaiting_claims(snapshot: Snapshot, pods: Iterable[Pod]) -> list[str]:
     ]
     if not candidates:
         return []
-    factory = PodFactory(snapshot)
+    factory = pod_factory.PodFactory(snapshot)
     missing = ((pod.key, _claims(factory.with_claims(pod))) for pod in candidates)
     return [key for key, claims in missing if claims and factory.quotas.admissible_copies(claims)[0]]
 
@@ -53,7 +53,7 @@ def with_missing_claims(snapshot: Snapshot, *, only_new: bool = False) -> tuple[
     pods = [pod for pod in pods_lacking_claims(snapshot) if not (only_new and pod.metadata.uid)]
     if not pods:
         return snapshot, []
-    factory, existing = PodFactory(snapshot), _ExistingClaims(snapshot)
+    factory, existing = pod_factory.PodFactory(snapshot), _ExistingClaims(snapshot)
     rejected: dict[str, list[str]] = defaultdict(list)
     for pod in pods:
         objects = existing.reconcile(factory.with_claims(pod))
@@ -96,7 +96,7 @@ class _ExistingClaims:
             for owner in owners
             for status in owner.status.resource_claim_statuses
         }
-        self._unrecorded: dict[tuple[str, ...], list[ResourceClaim]] = defaultdict(list)
+        self._unrecorded: dict[tuple[str, ...], list[resource_api.ResourceClaim]] = defaultdict(list)
         for claim in snapshot.resource_claims:
             if (claim.namespace, claim.name) not in recorded:
                 self._unrecorded[_owner_identity(claim)].append(claim)
@@ -110,7 +110,7 @@ class _ExistingClaims:
         final_names: dict[str | None, str] = {}
         others: list[KubeObject] = []
         for item in objects:
-            if not isinstance(item, ResourceClaim):
+            if not isinstance(item, resource_api.ResourceClaim):
                 others.append(item)
             elif adopted := self._adopt(item):
                 final_names[item.name] = adopted.name
@@ -123,7 +123,7 @@ class _ExistingClaims:
             for item in others
         ]
 
-    def _adopt(self, new: ResourceClaim) -> ResourceClaim | None:
+    def _adopt(self, new: resource_api.ResourceClaim) -> resource_api.ResourceClaim | None:
         """Take an existing claim with the same owner and spec that no owner's status lists yet, if any."""
         candidates = self._unrecorded[_owner_identity(new)]
         claim = next((claim for claim in candidates if claim.spec == new.spec), None)
@@ -131,7 +131,7 @@ class _ExistingClaims:
             candidates.remove(claim)
         return claim
 
-    def _with_unused_name(self, claim: ResourceClaim) -> ResourceClaim:
+    def _with_unused_name(self, claim: resource_api.ResourceClaim) -> resource_api.ResourceClaim:
         name, suffix = claim.name, 0
         while f"{claim.namespace}/{name}" in self._keys:
             suffix += 1
@@ -141,7 +141,7 @@ class _ExistingClaims:
         return claim.model_copy(update={"metadata": claim.metadata.model_copy(update=update)})
 
 
-def _owner_identity(claim: ResourceClaim) -> tuple[str, ...]:
+def _owner_identity(claim: resource_api.ResourceClaim) -> tuple[str, ...]:
     owner = claim.metadata.controller
     return (claim.namespace, owner.kind, owner.name, owner.uid) if owner else ()
 

@@ -8,28 +8,28 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TypeVar
 
-from ..kubernetes.controllers import StatefulSet
+from ..kubernetes import controllers, resource_api, storage
 from ..kubernetes.meta import KubeObject, ObjectMeta
 from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodTemplateSpec
-from ..kubernetes.resource_api import ResourceClaim, ResourceClaimSpec, ResourceClaimTemplate
 from ..kubernetes.scheduling import PodGroup
-from ..kubernetes.storage import PersistentVolumeClaim
 from ..kubernetes.volumes import PersistentVolumeClaimVolumeSource, Volume
 from .owners import owned_by, stable_uid, with_spec, with_status
 
 _WithPodSpec = TypeVar("_WithPodSpec", Pod, PodTemplateSpec)
 
 
-def device_claim(owner: KubeObject, entry: str, spec: ResourceClaimSpec, meta: ObjectMeta) -> ResourceClaim:
+def device_claim(
+    owner: KubeObject, entry: str, spec: resource_api.ResourceClaimSpec, meta: ObjectMeta
+) -> resource_api.ResourceClaim:
     """Create the claim for one entry in the `resourceClaims` of a pod or group."""
-    return ResourceClaim(metadata=_metadata(owner, "ResourceClaim", entry, meta), spec=spec)
+    return resource_api.ResourceClaim(metadata=_metadata(owner, "ResourceClaim", entry, meta), spec=spec)
 
 
 def with_resource_claims(
     pod: Pod,
     group: PodGroup | None,
-    templates: Mapping[str, ResourceClaimTemplate],
-    earlier: Mapping[str, ResourceClaim | None],
+    templates: Mapping[str, resource_api.ResourceClaimTemplate],
+    earlier: Mapping[str, resource_api.ResourceClaim | None],
 ) -> list[KubeObject]:
     """Return a pod and its group, each with its missing claims in its status and followed by them.
 
@@ -45,8 +45,8 @@ def with_resource_claims(
 def _with_claims_for(
     owner: Pod | PodGroup,
     entries: Iterable[PodResourceClaim],
-    templates: Mapping[str, ResourceClaimTemplate],
-    earlier: Mapping[str, ResourceClaim | None],
+    templates: Mapping[str, resource_api.ResourceClaimTemplate],
+    earlier: Mapping[str, resource_api.ResourceClaim | None],
 ) -> list[KubeObject]:
     statuses = {item.name: item for item in owner.status.resource_claim_statuses}
     claims = []
@@ -64,18 +64,18 @@ def _with_claims_for(
     return [with_status(owner, resource_claim_statuses=tuple(statuses.values())), *claims]
 
 
-def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
+def ephemeral_claims(pod: Pod) -> Iterator[storage.PersistentVolumeClaim]:
     """Create the claims of a pod's generic ephemeral volumes."""
     for volume in pod.spec.volumes:
         if volume.ephemeral and (template := volume.ephemeral.volume_claim_template):
             meta = _metadata(pod, "PersistentVolumeClaim", volume.name, template.metadata)
-            yield PersistentVolumeClaim(metadata=meta, spec=template.spec)
+            yield storage.PersistentVolumeClaim(metadata=meta, spec=template.spec)
 
 
-def with_volume_claims(pod: Pod, owner: KubeObject | None) -> tuple[Pod, list[PersistentVolumeClaim]]:
+def with_volume_claims(pod: Pod, owner: KubeObject | None) -> tuple[Pod, list[storage.PersistentVolumeClaim]]:
     """Mount a StatefulSet's claims; return the pod and all claims to create unless they exist."""
     claims = []
-    if isinstance(owner, StatefulSet):
+    if isinstance(owner, controllers.StatefulSet):
         for template in owner.spec.volume_claim_templates:
             claims.append(claim_from(template, pod))
             pod = with_volumes(pod, [claim_volume(template.name, claims[-1].name)])
@@ -87,12 +87,12 @@ def _metadata(owner: KubeObject, kind: str, suffix: str, template: ObjectMeta) -
     return meta.model_copy(update={"annotations": template.annotations})
 
 
-def claim_from(template: PersistentVolumeClaim, user: KubeObject) -> PersistentVolumeClaim:
+def claim_from(template: storage.PersistentVolumeClaim, user: KubeObject) -> storage.PersistentVolumeClaim:
     """Return the claim that a controller creates from a template for an object, and that outlives it."""
     name = f"{template.name}-{user.name}"
     uid = stable_uid("PersistentVolumeClaim", user.namespace, name)
     meta = template.metadata.model_copy(update={"name": name, "namespace": user.namespace, "uid": uid})
-    return PersistentVolumeClaim(metadata=meta, spec=template.spec)
+    return storage.PersistentVolumeClaim(metadata=meta, spec=template.spec)
 
 
 def claim_volume(name: str, claim: str) -> Volume:

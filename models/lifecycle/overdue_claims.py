@@ -8,8 +8,8 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ..kubernetes import storage
 from ..kubernetes.annotations import SELECTED_NODE
-from ..kubernetes.storage import class_of_claim, default_storage_class
 from .owners import is_active, is_made_up
 from .startup import claim_keys
 
@@ -40,9 +40,10 @@ class OverdueClaims:
             each.key: each for each in snapshot.persistent_volume_claims if not each.spec.volume_name
         }
         by_class = {item.name: item.provisioner for item in snapshot.storage_classes}
-        default = default_storage_class(snapshot.storage_classes)
+        default = storage.default_storage_class(snapshot.storage_classes)
         self._provisioners = {
-            key: by_class.get(class_of_claim(claim, default), "") for key, claim in self._unbound.items()
+            key: by_class.get(storage.class_of_claim(claim, default), "")
+            for key, claim in self._unbound.items()
         }
 
     def of(self, pod: Pod) -> Overdue | None:

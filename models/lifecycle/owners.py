@@ -5,20 +5,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from hashlib import sha1
-from typing import Final, TypeVar, get_args
+from typing import Final, TypeVar
 from uuid import NAMESPACE_URL
 
-from ..kubernetes import spark
+from ..kubernetes import controllers, custom_workloads, spark
 from ..kubernetes.base import KubeModel
-from ..kubernetes.controllers import (
-    DaemonSet,
-    Deployment,
-    Job,
-    ReplicaSet,
-    ReplicationController,
-    StatefulSet,
-)
-from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
 from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable, WorkloadKindSpec
@@ -33,11 +24,6 @@ _Membership = tuple[WorkloadKindSpec, str, str] | None
 """The result of `KindTable.workload_unit_of`."""
 
 _UID_NAMESPACE: Final = NAMESPACE_URL.bytes
-
-PodOwner = ReplicaSet | StatefulSet | ReplicationController | Job | DaemonSet | Deployment
-
-OWNER_MODELS: Final[Mapping[str, type[PodOwner]]] = {model.__name__: model for model in get_args(PodOwner)}
-"""The model of each of the `BUILT_IN_KINDS`."""
 
 
 def stable_uid(kind: str, namespace: str, name: str) -> str:
@@ -121,15 +107,15 @@ def is_controller(owner: KubeObject, item: KubeObject) -> bool:
     return same_group and not (reference.uid and owner.metadata.uid and reference.uid != owner.metadata.uid)
 
 
-def keeps_revision(item: StatefulSet, ordinal: int) -> bool:
+def keeps_revision(item: controllers.StatefulSet, ordinal: int) -> bool:
     """Whether a pod is below its StatefulSet's partition, which counts from the first ordinal."""
     start = ordinals_of(item).start
     return start <= ordinal < start + item.spec.update_strategy.rolling_update.partition
 
 
-def workloads_in(snapshot: Snapshot, kinds: Iterable[str] = BUILT_IN_KINDS) -> list[PodOwner]:
+def workloads_in(snapshot: Snapshot, kinds: Iterable[str] = BUILT_IN_KINDS) -> list[controllers.PodOwner]:
     """Return a snapshot's workloads of some built-in kinds."""
-    return [item for kind in kinds for item in getattr(snapshot, OBJECT_FIELDS[OWNER_MODELS[kind]])]
+    return [item for kind in kinds for item in getattr(snapshot, OBJECT_FIELDS[kind])]
 
 
 def is_built_in(item: KubeObject | OwnerReference) -> bool:
@@ -137,15 +123,17 @@ def is_built_in(item: KubeObject | OwnerReference) -> bool:
     return item.kind in BUILT_IN_KINDS and "." not in item.api_version
 
 
-def as_pod_owner(item: KubeObject, kinds: KindTable) -> PodOwner | None:
+def as_pod_owner(item: KubeObject, kinds: KindTable) -> controllers.PodOwner | None:
     """Return a workload in the model of the built-in controller that its row describes, if any.
 
     It keeps its own kind, and every command then scales it and rolls it out by that controller's rules.
     """
-    if isinstance(item, PodOwner):
+    if isinstance(item, controllers.PodOwner):
         return item
     row = kinds.row_of(item)
-    if not (row.has_replicas and isinstance(item, CustomWorkload) and item.spec.reduced_pod_sets):
+    if not (
+        row.has_replicas and isinstance(item, custom_workloads.CustomWorkload) and item.spec.reduced_pod_sets
+    ):
         return None
     pod_set, limits = item.spec.reduced_pod_sets[0], item.spec.rollout_limits
     labels, rolls_out = pod_set.template.metadata.labels, row.template_edit == "rolls-out"
@@ -158,9 +146,11 @@ def as_pod_owner(item: KubeObject, kinds: KindTable) -> PodOwner | None:
     if row.manages == "ordinals":
         strategy = {"rollingUpdate": {"partition": limits.partition}} if rolls_out else {"type": "OnDelete"}
         spec["updateStrategy"] = strategy
-        return StatefulSet.model_validate(fields)
+        return controllers.StatefulSet.model_validate(fields)
     spec.update(strategy={"rollingUpdate": limits}, paused=not rolls_out)
-    return (Deployment if rolls_out or row.revision_label else ReplicaSet).model_validate(fields)
+    return (
+        controllers.Deployment if rolls_out or row.revision_label else controllers.ReplicaSet
+    ).model_validate(fields)
 
 
 class Owners:
@@ -179,12 +169,12 @@ class Owners:
 
     def record_change(self, old: KubeObject | None, new: KubeObject | None) -> None:
         """Follow the addition, update or deletion of a workload."""
-        if isinstance(new, PodOwner):
+        if isinstance(new, controllers.PodOwner):
             self.workloads[new.kind, new.key] = new
         elif old is not None:
             self.workloads.pop((old.kind, old.key), None)
 
-    def of(self, item: KubeObject) -> PodOwner | None:
+    def of(self, item: KubeObject) -> controllers.PodOwner | None:
         """Return an object's controller, if known; a Deployment substitutes for a missing ReplicaSet."""
         if not self.workloads or (reference := item.metadata.controller) is None:
             return None
@@ -192,7 +182,7 @@ class Owners:
         owner = self.workloads.get((reference.kind, key))
         if owner is None:
             return self._deployment_of(item, key) if reference.kind == "ReplicaSet" else None
-        if type(owner) is Deployment and self.is_guest(item):
+        if type(owner) is controllers.Deployment and self.is_guest(item):
             return None
         return owner if is_controller(owner, item) else None
 
@@ -203,15 +193,19 @@ class Owners:
         Other controllers release such pods.
         """
         owner = self.workloads.get(owner_key(item))
-        selector = owner.spec.selector if isinstance(owner, Deployment) and isinstance(item, Pod) else None
+        selector = (
+            owner.spec.selector
+            if isinstance(owner, controllers.Deployment) and isinstance(item, Pod)
+            else None
+        )
         return selector is not None and not selector.matches(item.metadata.labels)
 
-    def _deployment_of(self, pod: KubeObject, replica_set: str) -> PodOwner | None:
+    def _deployment_of(self, pod: KubeObject, replica_set: str) -> controllers.PodOwner | None:
         """Find the Deployment of a missing ReplicaSet. It must select a pod that lacks the hash label."""
         if named := self.kinds.revision_owner(pod):
             return self.workloads.get(named)
         owner = self.workloads.get(("Deployment", replica_set.rpartition("-")[0]))
-        selector = owner.spec.selector if isinstance(owner, Deployment) else None
+        selector = owner.spec.selector if isinstance(owner, controllers.Deployment) else None
         return owner if selector is None or selector.matches(pod.metadata.labels) else None
 
     def lacks_replica_set(self, pod: Pod) -> bool:
@@ -219,16 +213,16 @@ class Owners:
         key = owner_key(pod)
         return key[0] == "ReplicaSet" and key not in self.workloads
 
-    def chain(self, item: KubeObject) -> list[PodOwner]:
+    def chain(self, item: KubeObject) -> list[controllers.PodOwner]:
         """Return the known workloads above an object, nearest first."""
-        chain: list[PodOwner] = []
+        chain: list[controllers.PodOwner] = []
         owner = self.of(item)
         while owner is not None and not any(owner is seen for seen in chain):
             chain.append(owner)
             owner = self.of(owner)
         return chain
 
-    def top(self, item: KubeObject) -> PodOwner | None:
+    def top(self, item: KubeObject) -> controllers.PodOwner | None:
         """Return the topmost known workload of an object, such as the Deployment of a pod's ReplicaSet."""
         chain = self.chain(item)
         return chain[-1] if chain else None
@@ -241,14 +235,14 @@ class Owners:
                 groups[owner.kind, owner.key].append(item)
         return groups
 
-    def revision_label(self, item: PodOwner) -> str:
+    def revision_label(self, item: controllers.PodOwner) -> str:
         """Return the hash label of a workload that runs its pods through ReplicaSets; empty for another."""
-        return self.kinds.row_of(item).revision_label if isinstance(item, Deployment) else ""
+        return self.kinds.row_of(item).revision_label if isinstance(item, controllers.Deployment) else ""
 
     def scale_of(self, pod: Pod) -> tuple[str, int] | None:
         """Return the workload whose replicas a PodDisruptionBudget expects for a pod, and their number."""
         owner = self.top(pod)
-        if owner is None or isinstance(owner, Job | DaemonSet):
+        if owner is None or isinstance(owner, controllers.Job | controllers.DaemonSet):
             return None
         return f"{owner.kind} {owner.key}", owner.spec.replicas
 
@@ -269,18 +263,18 @@ class Owners:
         top, membership = self.top(pod), self.kinds.workload_unit_of(pod)
         return "" if _leader_of(pod, top, membership) else self._workload_name(pod, top, membership)
 
-    def _workload_name(self, pod: Pod, top: PodOwner | None, membership: _Membership) -> str:
+    def _workload_name(self, pod: Pod, top: controllers.PodOwner | None, membership: _Membership) -> str:
         if membership:
             row, key, _unit = membership
             if row.units:  # each replica is a group of pods
                 return f"{row.kind} {key}"
-        if isinstance(top, Deployment):
+        if isinstance(top, controllers.Deployment):
             return f"{top.kind} {top.key}"
         return " ".join(self.kinds.revision_owner(pod) or owner_key(pod))
 
     def starts_in_order(self, pod: Pod) -> bool:
         """Whether a pod is created only once those with lower ordinals are ready, which is the default."""
-        if isinstance(owner := self.of(pod), StatefulSet):
+        if isinstance(owner := self.of(pod), controllers.StatefulSet):
             return owner.spec.pod_management_policy != "Parallel"
         return self.kinds.controller_row(pod).manages == "ordinals"
 
@@ -292,7 +286,7 @@ class Owners:
 
     def replaces_after_termination(self, pod: Pod) -> bool:
         """Whether a pod's controller creates the next pod only once this one has ended."""
-        if isinstance(job := self.of(pod), Job):
+        if isinstance(job := self.of(pod), controllers.Job):
             return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
         row = self.kinds.controller_row(pod)
         return row.replaces == "after-termination" or row.manages == "ordinals"  # which reuses the name
@@ -304,7 +298,7 @@ class Owners:
     def is_below_partition(self, pod: Pod) -> bool:
         """Whether a StatefulSet recreates a pod from its old revision."""
         owner = self.of(pod)
-        return isinstance(owner, StatefulSet) and keeps_revision(owner, ordinal_of(pod))
+        return isinstance(owner, controllers.StatefulSet) and keeps_revision(owner, ordinal_of(pod))
 
     def template(self, pod: Pod) -> PodTemplateSpec | None:
         """Return the template from which a pod's controller recreates it, if it is known."""
@@ -315,7 +309,7 @@ class Owners:
         return template if template is not None and template.spec.containers else None
 
 
-def _leader_of(pod: Pod, top: PodOwner | None, membership: _Membership) -> str:
+def _leader_of(pod: Pod, top: controllers.PodOwner | None, membership: _Membership) -> str:
     kind, key = owner_key(top or pod)
     if kind == "Pod":
         return key
@@ -335,7 +329,11 @@ def is_active(pod: Pod) -> bool:
 
 def with_replicas(item: _Object, count: int) -> _Object:
     """Return a workload of a scalable kind with another number of pods."""
-    if isinstance(item, CustomWorkload):
+    if isinstance(item, custom_workloads.CustomWorkload):
         pod_sets = (each.model_copy(update={"count": count}) for each in item.spec.reduced_pod_sets)
         return with_spec(item, reduced_pod_sets=tuple(pod_sets))
-    return with_spec(item, parallelism=count) if isinstance(item, Job) else with_spec(item, replicas=count)
+    return (
+        with_spec(item, parallelism=count)
+        if isinstance(item, controllers.Job)
+        else with_spec(item, replicas=count)
+    )

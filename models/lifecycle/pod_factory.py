@@ -21,7 +21,7 @@ from ..kubernetes.admission import PriorityClasses, admit
 from ..kubernetes.admission_policies import LimitRange
 from ..kubernetes.annotations import VPA_UPDATES
 from ..kubernetes.base import copy_with
-from ..kubernetes.controllers import DaemonSet, Deployment
+from ..kubernetes.controllers import DaemonSet, Deployment, PodOwner
 from ..kubernetes.defaulting import default_pod
 from ..kubernetes.features import FeatureGates
 from ..kubernetes.gpu_sharing import SHARE_CLAIM
@@ -46,7 +46,6 @@ from .new_claims import with_resource_claims, with_volume_claims
 from .new_volumes import with_new_volumes
 from .owners import (
     Owners,
-    PodOwner,
     once_per_workload,
     owned_by,
     owner_key,

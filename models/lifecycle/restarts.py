@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..kubernetes import ray, volcano
+from ..kubernetes import ray, volcano, volcano_keys
 from ..kubernetes.custom import CustomResource
 from ..kubernetes.workload_units import workload_units
 from .owners import Owners, once_per_workload, owner_key
@@ -107,8 +107,10 @@ def _add_volcano_job(restarts: Restarts, job: volcano.VolcanoJob, pods: list[Pod
     # A restart is counted first, and the Job fails once the count reaches the limit.
     is_last_attempt = job.status.retry_count + 1 >= (job.spec.max_retry or _DEFAULT_MAX_RETRY)
     for pod in pods:
-        task = pod.metadata.annotations.get(volcano.TASK) or pod.metadata.labels.get(volcano.TASK, "")
-        partition = pod.metadata.labels.get(volcano.PARTITION, "")
+        task = pod.metadata.annotations.get(volcano_keys.TASK) or pod.metadata.labels.get(
+            volcano_keys.TASK, ""
+        )
+        partition = pod.metadata.labels.get(volcano_keys.PARTITION, "")
         scope_by_action = {"RestartJob": (), "RestartTask": (task,), "RestartPartition": (task, partition)}
         for scope in scope_by_action.values():
             pods_by_scope[scope].append(pod.key)

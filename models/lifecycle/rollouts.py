@@ -15,8 +15,8 @@ from ..kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, ReplicaS
 from ..kubernetes.kube_version import KubeVersion
 from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..snapshot import Snapshot
+from . import scaling
 from .owners import Owners, keeps_revision, owned_by, owner_key, with_metadata
-from .scaling import place_of
 from .surplus import creation_time, deletion_rank, ordinal_of, retention_rank
 
 RollingWorkload = Deployment | StatefulSet | DaemonSet
@@ -119,7 +119,7 @@ class RolloutProgress:
 
     def place(self, pod: Pod) -> str:
         """Return the key of a pod in `outdated` or `updated`."""
-        return place_of(self._item, pod) or pod.key
+        return scaling.place_of(self._item, pod) or pod.key
 
     def to_delete(self) -> list[Pod]:
         """Return the outdated pods that may go now."""
@@ -169,7 +169,7 @@ class RolloutProgress:
         del self.outdated[self.place(pod)]
         self.unready.pop(pod.key, None)
         self._surging.pop(self.place(pod), None)
-        if (place := place_of(self._item, pod)) and place not in self.updated:
+        if (place := scaling.place_of(self._item, pod)) and place not in self.updated:
             self.vacant[place] = None
 
     def record_creation(self, pod: Pod) -> None:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import islice, repeat
 
 from ..kubernetes.annotations import COMPLETION_INDEX
-from ..kubernetes.controllers import DaemonSet, Job, StatefulSet
+from ..kubernetes.controllers import DaemonSet, Job, PodOwner, StatefulSet
 from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.features import FeatureGates
 from ..kubernetes.label_selectors import int64
@@ -20,7 +20,7 @@ from ..kubernetes.pod import Pod, PodTemplateSpec
 from .daemon_sets import daemon_spec, eligibility
 from .daemons import target_node
 from .jobs import desired_pods, job_labels, starts_pods, unfinished_indexes
-from .owners import Owners, PodOwner, is_active, owner_key, with_metadata, with_replicas
+from .owners import Owners, is_active, owner_key, with_metadata, with_replicas
 from .surplus import deletion_rank, ordinal_of, ordinals_of
 
 

@@ -4,10 +4,16 @@ Source: kubernetes pkg/controller/controller_utils.go (ActivePods, ActivePodsWit
 pkg/controller/statefulset/stateful_set_control.go (updateStatefulSet).
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from ..kubernetes.annotations import DELETION_COST
-from ..kubernetes.controllers import StatefulSet
 from ..kubernetes.label_selectors import int64
 from ..kubernetes.pod import Pod
+
+if TYPE_CHECKING:
+    from ..kubernetes.controllers import StatefulSet
 
 
 def deletion_rank(pod: Pod) -> tuple[bool, bool, bool, int, float]:

@@ -9,9 +9,9 @@ from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ..kubernetes import storage
 from ..kubernetes.csi_migration import PLUGINS
-from ..kubernetes.storage import class_of_claim, default_storage_class
-from .new_volumes import NewVolumes
+from . import new_volumes
 from .overdue_claims import OverdueClaims
 
 if TYPE_CHECKING:
@@ -33,11 +33,11 @@ class VolumeDoubts:
 
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
-        self._new_volumes = NewVolumes(snapshot)
 
     def of(self, pod: Pod) -> Iterator[str]:
         """Yield the doubts about a pending pod, or about the new volumes of a running pod's replacement."""
-        yield from self._new_volumes.doubts(pod)
+        if pod.spec.volumes:
+            yield from self._new_volumes.doubts(pod)
         if pod.spec.node_name or not self._snapshot.persistent_volume_claims:
             return
         for overdue in self._overdue.blocking(pod):
@@ -55,6 +55,10 @@ class VolumeDoubts:
                     f"pods share the ReadWriteOnce claim {key}, and start only on the node that attaches it "
                     "(Multi-Attach); keep them on one node, give each its own claim, or use ReadWriteMany"
                 )
+
+    @cached_property
+    def _new_volumes(self) -> new_volumes.NewVolumes:
+        return new_volumes.NewVolumes(self._snapshot)
 
     @cached_property
     def _overdue(self) -> OverdueClaims:
@@ -76,7 +80,7 @@ class VolumeDoubts:
             volume = self._volumes.get(claim.spec.volume_name)
             return volume.spec.csi.driver if volume and volume.spec.csi else ""
         classes = self._snapshot.storage_classes
-        class_name = class_of_claim(claim, default_storage_class(classes))
+        class_name = storage.class_of_claim(claim, storage.default_storage_class(classes))
         name = next((item.provisioner for item in classes if item.name == class_name), "")
         if name in PLUGINS:
             return PLUGINS[name].driver

@@ -10,9 +10,9 @@ from collections.abc import Callable
 from typing import Any
 
 from ..errors import InputError
+from ..kubernetes import custom_workloads
 from ..kubernetes.config import KubeSchedulerConfiguration
-from ..kubernetes.custom_workloads import CustomWorkload
-from ..kubernetes.kinds import qualified_kind
+from ..kubernetes.kinds import KINDS, qualified_kind
 from ..kubernetes.meta import KubeObject
 from .common import metadata_errors
 from .config import configuration_errors
@@ -90,9 +90,10 @@ def object_errors(item: KubeObject | KubeSchedulerConfiguration) -> FieldErrors:
     """Yield all validation errors of an object."""
     if isinstance(item, KubeObject):
         yield from metadata_errors(item.metadata)
-    if isinstance(item, CustomWorkload):
+    kind = qualified_kind(item)
+    if kind not in KINDS and isinstance(item, custom_workloads.CustomWorkload):
         yield from custom_workload_errors(item)
-    rules = RULES.get(qualified_kind(item))
+    rules = RULES.get(kind)
     if rules is not None:
         yield from rules(item)
 

@@ -3,14 +3,9 @@
 Source: kubernetes pkg/apis/apps/validation, pkg/apis/batch/validation, pkg/apis/core/validation.
 """
 
-from ..kubernetes.controllers import (
-    DaemonSet,
-    Deployment,
-    Job,
-    ReplicaSet,
-    ReplicationController,
-    StatefulSet,
-)
+from __future__ import annotations
+
+from ..kubernetes import controllers
 from ..kubernetes.label_selectors import LabelSelector
 from ..kubernetes.pod import PodTemplateSpec
 from .common import label_selector_errors
@@ -29,17 +24,17 @@ def _selector_and_template(selector: LabelSelector | None, template: PodTemplate
     yield from template_errors(template, "spec.template")
 
 
-def replicas_errors(item: Deployment | ReplicaSet) -> FieldErrors:
+def replicas_errors(item: controllers.Deployment | controllers.ReplicaSet) -> FieldErrors:
     """Validate a Deployment or a ReplicaSet."""
     yield from at_least(item.spec.replicas, 0, "spec.replicas")
-    if isinstance(item, Deployment):
+    if isinstance(item, controllers.Deployment):
         rolling, path = item.spec.strategy.rolling_update, "spec.strategy.rollingUpdate"
         yield from number_or_share(rolling.max_surge, f"{path}.maxSurge")
         yield from number_or_share(rolling.max_unavailable, f"{path}.maxUnavailable", maximum=100)
     yield from _selector_and_template(item.spec.selector, item.spec.template)
 
 
-def stateful_set_errors(item: StatefulSet) -> FieldErrors:
+def stateful_set_errors(item: controllers.StatefulSet) -> FieldErrors:
     """Validate a StatefulSet."""
     yield from at_least(item.spec.replicas, 0, "spec.replicas")
     if item.spec.ordinals is not None:
@@ -54,7 +49,7 @@ def stateful_set_errors(item: StatefulSet) -> FieldErrors:
     yield from _selector_and_template(item.spec.selector, item.spec.template)
 
 
-def daemon_set_errors(item: DaemonSet) -> FieldErrors:
+def daemon_set_errors(item: controllers.DaemonSet) -> FieldErrors:
     """Validate a DaemonSet."""
     rolling, path = item.spec.update_strategy.rolling_update, "spec.updateStrategy.rollingUpdate"
     yield from number_or_share(rolling.max_surge, f"{path}.maxSurge", maximum=100)
@@ -62,7 +57,7 @@ def daemon_set_errors(item: DaemonSet) -> FieldErrors:
     yield from _selector_and_template(item.spec.selector, item.spec.template)
 
 
-def replication_controller_errors(item: ReplicationController) -> FieldErrors:
+def replication_controller_errors(item: controllers.ReplicationController) -> FieldErrors:
     """Validate a ReplicationController, whose selector is a map of labels."""
     yield from at_least(item.spec.replicas, 0, "spec.replicas")
     template = item.spec.template
@@ -73,7 +68,7 @@ def replication_controller_errors(item: ReplicationController) -> FieldErrors:
         yield from template_errors(template, "spec.template")
 
 
-def job_errors(item: Job) -> FieldErrors:
+def job_errors(item: controllers.Job) -> FieldErrors:
     """Validate a Job."""
     yield from at_least(item.spec.parallelism, 0, "spec.parallelism")
     yield from at_least(item.spec.completions, 0, "spec.completions")

@@ -3,12 +3,18 @@
 Only new objects are checked. One with a uid was accepted by a cluster, and so always loads.
 """
 
-from ..kubernetes.custom_workloads import CustomWorkload
-from ..kubernetes.kueue import KueueWorkload
-from ..kubernetes.kueue_queues import ClusterQueue, Cohort, FlavorQuota
-from ..kubernetes.volcano import VolcanoJob
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..kubernetes import kueue_queues
 from .faults import FieldError, FieldErrors, number_or_share
 from .pod import template_errors
+
+if TYPE_CHECKING:
+    from ..kubernetes.custom_workloads import CustomWorkload
+    from ..kubernetes.kueue import KueueWorkload
+    from ..kubernetes.volcano import VolcanoJob
 
 
 def kueue_workload_errors(item: KueueWorkload) -> FieldErrors:
@@ -35,11 +41,11 @@ def custom_workload_errors(item: CustomWorkload) -> FieldErrors:
             yield from template_errors(pod_set.template, f"pod set {pod_set.name}: template")
 
 
-def kueue_quota_errors(item: ClusterQueue | Cohort) -> FieldErrors:
+def kueue_quota_errors(item: kueue_queues.ClusterQueue | kueue_queues.Cohort) -> FieldErrors:
     """Yield the errors for which Kueue's webhook rejects a new ClusterQueue or Cohort."""
     if item.metadata.uid:
         return
-    if isinstance(item, ClusterQueue):
+    if isinstance(item, kueue_queues.ClusterQueue):
         policy = item.spec.preemption
         if policy.reclaim_within_cohort == "Never" and policy.borrow_within_cohort.policy != "Never":
             yield FieldError("spec.preemption.borrowWithinCohort", "requires a reclaimWithinCohort policy")
@@ -62,9 +68,11 @@ def kueue_quota_errors(item: ClusterQueue | Cohort) -> FieldErrors:
                 yield from _limit_errors(item, quota, f"{path}.resources[{index}]")
 
 
-def _limit_errors(item: ClusterQueue | Cohort, quota: FlavorQuota, path: str) -> FieldErrors:
+def _limit_errors(
+    item: kueue_queues.ClusterQueue | kueue_queues.Cohort, quota: kueue_queues.FlavorQuota, path: str
+) -> FieldErrors:
     """Validate the borrowing and lending limits of one resource, which need a parent cohort."""
-    if isinstance(item, ClusterQueue):
+    if isinstance(item, kueue_queues.ClusterQueue):
         parent, parent_field = item.spec.cohort_name, "cohortName"
     else:
         parent, parent_field = item.spec.parent_name, "parentName"
@@ -72,5 +80,5 @@ def _limit_errors(item: ClusterQueue | Cohort, quota: FlavorQuota, path: str) ->
     for name, limit in limits.items():
         if limit is not None and not parent:
             yield FieldError(f"{path}.{name}", f"requires spec.{parent_field}")
-    if isinstance(item, ClusterQueue) and (quota.lending_limit or 0) > quota.nominal_quota:
+    if isinstance(item, kueue_queues.ClusterQueue) and (quota.lending_limit or 0) > quota.nominal_quota:
         yield FieldError(f"{path}.lendingLimit", "must be at most the nominalQuota")

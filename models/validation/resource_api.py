@@ -4,26 +4,11 @@ Source: kubernetes pkg/apis/resource/validation; the limits are those of the new
 object is refused.
 """
 
-from collections.abc import Sequence
+from __future__ import annotations
 
-from ..kubernetes.resource_api import (
-    CapacityRequestPolicy,
-    Device,
-    DeviceClaim,
-    DeviceClass,
-    DeviceConstraint,
-    DeviceRequest,
-    DeviceSelector,
-    DeviceSubRequest,
-    DeviceTaint,
-    DeviceTaintRule,
-    DeviceToleration,
-    ExactDeviceRequest,
-    ResourceClaim,
-    ResourceClaimStatus,
-    ResourceClaimTemplate,
-    ResourceSlice,
-)
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
 from ..kubernetes.semver import parse_version
 from .common import node_selector_errors
 from .faults import (
@@ -37,6 +22,26 @@ from .faults import (
     required_text,
     unique,
 )
+
+if TYPE_CHECKING:
+    from ..kubernetes.resource_api import (
+        CapacityRequestPolicy,
+        Device,
+        DeviceClaim,
+        DeviceClass,
+        DeviceConstraint,
+        DeviceRequest,
+        DeviceSelector,
+        DeviceSubRequest,
+        DeviceTaint,
+        DeviceTaintRule,
+        DeviceToleration,
+        ExactDeviceRequest,
+        ResourceClaim,
+        ResourceClaimStatus,
+        ResourceClaimTemplate,
+        ResourceSlice,
+    )
 
 _MAX_SELECTORS = 32
 _MAX_EXPRESSION_BYTES = 10 * 1024

@@ -3,17 +3,23 @@
 Source: kubernetes pkg/apis/core/validation and pkg/apis/storage/validation.
 """
 
-from ..kubernetes.storage import (
-    CSINode,
-    CSIStorageCapacity,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    StorageClass,
-    VolumeAttachment,
-)
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from ..kubernetes.volumes import PersistentVolumeClaimSpec
 from .common import label_selector_errors, node_selector_errors
 from .faults import FieldError, FieldErrors, at_least, in_enum, not_negative, required_text, unique
+
+if TYPE_CHECKING:
+    from ..kubernetes.storage import (
+        CSINode,
+        CSIStorageCapacity,
+        PersistentVolume,
+        PersistentVolumeClaim,
+        StorageClass,
+        VolumeAttachment,
+    )
 
 _ACCESS_MODES = ("ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOncePod")
 _VOLUME_MODES = ("Filesystem", "Block")

@@ -8,7 +8,6 @@ Source: kube-scheduler 1.34.1 podtopologyspread/filtering.go; KEP-3022 for minDo
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -23,6 +22,7 @@ from ...framework.rules.spread import (
     group_key,
     requires_all_keys,
 )
+from ...models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Mapping, Sequence

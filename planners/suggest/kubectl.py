@@ -27,8 +27,9 @@ from ...models.inputs.changes import (
     ScaleWorkload,
 )
 from ...models.kubernetes.controllers import Deployment
-from ...models.kubernetes.kueue import QUEUE
-from ...models.kubernetes.volcano import TASK, VolcanoJob, VolcanoQueue
+from ...models.kubernetes.kueue_keys import QUEUE
+from ...models.kubernetes.volcano import VolcanoJob, VolcanoQueue
+from ...models.kubernetes.volcano_keys import TASK
 from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable
 from ...models.lifecycle.node_states import faults_of, is_down
 from ...models.lifecycle.owners import Owners, is_built_in

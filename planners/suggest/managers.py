@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.index.group_names import group_name
 from ...models.inputs.changes import Patch, ScaleWorkload
-from ...models.kubernetes import kueue
+from ...models.kubernetes import kueue_keys
 from ...models.kubernetes.annotations import NEEDS_ADMISSION, VPA_UPDATES
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.pod_creators import PodCreator
@@ -62,7 +62,7 @@ class Managers:
         """Return an object's manager. Any owner reference counts, not only a controller's."""
         if item.metadata.owner_references:
             return Manager(object=self._top(item), reason="owned")
-        if kueue.QUEUE in item.metadata.labels:
+        if kueue_keys.QUEUE in item.metadata.labels:
             return Manager(object=self._top(item), reason="queued")
         if (isinstance(item, PodCreator) and item.spec.suspend) or is_paused(item):
             return Manager(object=self._top(item), reason="paused")
@@ -70,7 +70,7 @@ class Managers:
 
     def _of_pod(self, pod: Pod) -> Manager | None:
         """Return the manager of a pod's template. An absent built-in workload is taken to have none."""
-        if kueue.QUEUE in pod.metadata.labels or NEEDS_ADMISSION in pod.metadata.annotations:
+        if kueue_keys.QUEUE in pod.metadata.labels or NEEDS_ADMISSION in pod.metadata.annotations:
             return Manager(object=self._top(pod), reason="queued")
         if owner := owner_of(self._snapshot, pod):
             return self.of(owner.workload if is_built_in(owner.workload) else pod)

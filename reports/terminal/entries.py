@@ -1,12 +1,12 @@
 """A list of findings about pods. Unlike a table, it stays readable with long names on a narrow terminal."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import NamedTuple
 
 from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 from rich.text import Text
 
+from ...models.lazy_dataclass import dataclass
 from .rows import wraps_rows
 from .text import count, listed, truncate
 from .view import View

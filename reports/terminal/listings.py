@@ -7,13 +7,13 @@ form finally becomes a row for each pod.
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from itertools import islice
 from typing import Final, NamedTuple
 
 from rich.console import Console, ConsoleOptions, RenderResult
 from rich.text import Text
 
+from ...models.lazy_dataclass import dataclass
 from .page import Page
 from .rows import wraps_rows
 

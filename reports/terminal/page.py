@@ -1,10 +1,11 @@
 """The console class `Page`, which holds the limits that keep a report about one screen long."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Any, Final
 
 from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
+
+from ...models.lazy_dataclass import dataclass
 
 #: The row limit of a table; further rows are grouped or counted.
 ROWS: Final = 40

@@ -6,7 +6,7 @@ shortened separately and come first, so that other rows never displace or absorb
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from itertools import compress
 from typing import Final, NamedTuple
@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 from rich.text import Text
 
+from ...models.lazy_dataclass import dataclass
 from .page import ROWS, Layout, Page
 from .rows import Rows
 from .text import LongText, Loss, count, listed, truncate

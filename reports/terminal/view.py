@@ -4,7 +4,7 @@ A view affects only rows, never the round or its totals.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import zip_longest
 from typing import Any, Final
 
@@ -17,6 +17,7 @@ from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import held_requests, pod_requests
+from ...models.lazy_dataclass import dataclass
 from .output import section
 from .section import RowGroup
 from .text import listed

@@ -12,7 +12,6 @@ are omitted, and releases are rounded up, so these rows never exclude an admissi
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -23,6 +22,7 @@ from ...framework.volumes.attachments import UNLIMITED, attachments_of
 from ...framework.volumes.pod_volumes import uses_of, with_volumes
 from ...framework.volumes.provisioning import provisioning_verdicts
 from ...framework.volumes.unbound_volumes import VolumeRequirements, unbound_volumes_of
+from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import with_checkpoints
 
 if TYPE_CHECKING:

@@ -11,7 +11,6 @@ the lowest priority that may violate its PDB (KEP-4664).
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cache, partial
 from itertools import compress
 from typing import TYPE_CHECKING, Final, TypeAlias
@@ -19,6 +18,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from ...encoders.eviction import eviction_limits, violable_budgets
 from ...encoders.quota_rows import quota_rows
 from ...models import tiers
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.measures.weights import weights_of
 from ...outcomes.trivial_bounds import trivial_bound
 from ...runtime.checkpoints import with_checkpoints

@@ -10,7 +10,7 @@ running pod that no plan evicts.
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import IntEnum
 from functools import partial
 from itertools import compress
@@ -30,6 +30,7 @@ from ...framework.rules.affinity import (
 )
 from ...framework.rules.spread import fallen_back_constraints, hard_constraints
 from ...framework.volumes.unbound_volumes import unbound_volumes_of
+from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import with_checkpoints
 from .capacities import classes_with_volumes
 

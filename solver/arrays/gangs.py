@@ -6,7 +6,7 @@ is the number of a partition of the nodes into topology domains (`counters.Topol
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -14,6 +14,7 @@ import numpy as np
 from ...framework.rules.composites import Composite, ancestors_of, leaves_of, tree_of
 from ...framework.rules.groups import groups
 from ...framework.workload.composite_rules import joint_domains, nodes_in_domains
+from ...models.lazy_dataclass import dataclass
 from .counters import CLUSTER_KEY, DomainCounter, Rule
 
 if TYPE_CHECKING:

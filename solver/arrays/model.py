@@ -8,7 +8,6 @@ victim is evicted. There are N nodes and D capacity dimensions (see `capacities`
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -18,6 +17,7 @@ from ...encoders.inter_pod_affinity import deadlocked_classes
 from ...framework.definitions import names
 from ...framework.rules.affinity import required_affinity
 from ...framework.rules.spread import hard_constraints
+from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import with_checkpoints
 from ..device_model.model import DeviceModel, build_device_model, no_devices
 from .capacities import capacities_of

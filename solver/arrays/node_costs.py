@@ -7,13 +7,14 @@ N the nodes.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ...encoders import ENCODERS, encode
 from ...models.errors import ExtensionError
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.measures.custom_tiers import custom_tiers
 from ..decoder.decoding import count_by_class
 from .costs import Allowance

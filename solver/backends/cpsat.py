@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 from ortools.sat.python import cp_model
 
+from ...models.lazy_dataclass import dataclass
 from ...runtime import work
 from ...runtime.interrupts import run_interruptibly
 

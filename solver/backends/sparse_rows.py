@@ -9,13 +9,13 @@ Clauses, implications and at-most-one constraints are linear too, so one form se
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
+from ...models.lazy_dataclass import dataclass
 from ...runtime.progress import ProgressListener, ignore_progress
 from ..kernel.tables import concatenated_ranges
 

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections import deque
-from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
 from typing import TYPE_CHECKING, Final
 
 from ...framework.state.moves import Bind
+from ...models.lazy_dataclass import dataclass
 from .components import Relations, relations_of
 from .context import GangTracker
 

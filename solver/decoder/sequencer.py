@@ -7,11 +7,12 @@ each other (`components`). A *conflict* is a component whose steps have no valid
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...models.disjoint_sets import DisjointSets
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.depth_first import DfsResult, Verdict
 from ..model.solution import EMPTY, Component
 from .context import GangTracker, OrderContext

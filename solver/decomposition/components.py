@@ -13,7 +13,6 @@ step of another part, so the round's admissible plans are exactly the interleavi
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -21,6 +20,7 @@ import numpy as np
 from ...encoders import ENCODERS
 from ...encoders.family import Tie
 from ...encoders.preferences import PREFERENCES
+from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import with_checkpoints
 from ..decoder.components import relations_of
 

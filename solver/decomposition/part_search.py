@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.objective import evaluate_outcome
 from ...outcomes.replay import inadmissible, replay_moves
 from ...runtime.deadline import Deadline, OutOfTime, monotonic

@@ -25,12 +25,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from math import sqrt
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InternalError
+from ...models.lazy_dataclass import dataclass
 from ...models.search_methods import NODE_RELAXATION
 from ...models.tiers import FALLBACK
 from ...outcomes.bound import Bound, Source

@@ -5,12 +5,12 @@ For example, the memory slices of a MIG card imply its counters of memory and of
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from .states import binding_meters
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import field
 from fractions import Fraction
 from functools import cache
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -20,6 +20,7 @@ from ...framework.dra.capacity import capacities
 from ...framework.dra.devices import elements
 from ...framework.dra.partial_allocation import ConstraintTracker
 from ...framework.dra.taints import tolerated
+from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import checkpoint, with_checkpoints
 from .parts import selector_key
 

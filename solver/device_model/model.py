@@ -10,13 +10,14 @@ its *followers* need it on their node. If they are equivalent, exchanging two gi
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ...framework.definitions import names
+from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import with_checkpoints
 from .cards import CardLayout, find_cards
 from .layouts import find_layouts

@@ -13,8 +13,9 @@ progress)`.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
+
+from ...models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from ...models.errors import InternalError

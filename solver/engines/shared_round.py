@@ -1,10 +1,11 @@
 """A round as other processes receive it."""
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any
 
 from ...framework.build import build_cluster
 from ...framework.index.cluster import Cluster
+from ...models.lazy_dataclass import dataclass
 from ...models.snapshot import Snapshot
 from ..options import SolveOptions
 

@@ -13,13 +13,13 @@ and a `Pick` is one device, or one share of it, for one alternative.
 from __future__ import annotations
 
 from collections import Counter, deque
-from dataclasses import dataclass
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...encoders.terms import Terms
 from ...framework.dra.allocation import Allocation, Pick, allocation_from_picks
 from ...framework.dra.index import claim_keys
+from ...models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence

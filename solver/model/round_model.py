@@ -8,7 +8,7 @@ preserves their order. The solver's settings, which work around known problems o
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum, auto
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -21,6 +21,7 @@ from ...encoders.linear import HIGHEST, LOWEST, add_row
 from ...encoders.terms import Goal, Terms
 from ...models.errors import InternalError
 from ...models.extensions import blamed
+from ...models.lazy_dataclass import dataclass
 from ...runtime.deadline import monotonic
 from ...runtime.progress import ProgressListener, ignore_progress
 from ..backends import cpsat

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
+
+from ...models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

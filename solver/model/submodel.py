@@ -11,7 +11,6 @@ picked rows of a sparse matrix, and for each its `owner`: the index in `picked` 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -19,6 +18,7 @@ from ortools.sat.python import cp_model
 
 from ...encoders.linear import HIGHEST, LOWEST
 from ...framework.definitions.arrays import distinct
+from ...models.lazy_dataclass import dataclass
 from ..backends.sparse_rows import row_entry_positions
 
 if TYPE_CHECKING:

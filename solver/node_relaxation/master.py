@@ -15,11 +15,11 @@ from __future__ import annotations
 
 import math
 from abc import ABC, abstractmethod
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ...runtime.deadline import NEVER, Deadline, peek_clock
 from ...runtime.work import OPERATION, ROUND, charge
 from ..kernel import relaxation as tasks

@@ -20,7 +20,6 @@ A constraint within one node is no row but a *node rule*, which pricing enforces
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
 from itertools import chain
 from math import gcd
 from typing import TYPE_CHECKING
@@ -28,6 +27,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.rules.eviction_units import preemptor_nodes
+from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import with_checkpoints
 from ...runtime.memory import collection_paused
 from ..arrays.counters import CLUSTER_KEY

@@ -18,12 +18,13 @@ Three numbers, all in units of the tier's cost, steer the work:
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeVar
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ...runtime.deadline import peek_clock
 from .linear_master import LinearMaster
 from .pattern_master import PatternMaster

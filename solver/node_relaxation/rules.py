@@ -13,12 +13,13 @@ The array model numbers the classes of pending pods first, and then those of vic
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import with_checkpoints
 from ..arrays.counters import DomainCounter, Rule
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.measures.running_gangs import broken_gangs
 from ...outcomes.objective import end_state, evaluate_outcome
 from ...runtime.deadline import NEVER, Deadline

@@ -8,13 +8,14 @@ therefore only a proposal, which the filters must accept.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ...framework.rules.groups import groups
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.apply import apply_moves, unallocated_claims
 from ...outcomes.outcome import Outcome
 from ..decoder.decoding import assign_pods

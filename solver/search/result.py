@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.objective import evaluate_outcome
 from ...outcomes.outcome import Outcome
 from ...outcomes.trivial_bounds import counted_bounds

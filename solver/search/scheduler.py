@@ -14,11 +14,11 @@ from abc import ABC, abstractmethod
 from collections import defaultdict
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
-from dataclasses import dataclass
 from itertools import product
 from math import inf
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
+from ...models.lazy_dataclass import dataclass
 from ...runtime.deadline import Deadline, OutOfTime, expiring_when, monotonic, uninterrupted
 from ..failures import containing_errors
 from ..turns import Account, Focus, success_rate

@@ -12,7 +12,7 @@ from __future__ import annotations
 import threading
 from collections import defaultdict
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum, auto
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, Protocol
@@ -22,6 +22,7 @@ import numpy as np
 from ...models import tiers
 from ...models.errors import ExtensionError, InternalError
 from ...models.extensions import blamed
+from ...models.lazy_dataclass import dataclass
 from ...models.plan import MethodStats
 from ...models.tiers import PREFERENCES
 from ...outcomes.apply import new_allocations

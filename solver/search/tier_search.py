@@ -6,10 +6,11 @@ It offers the starting plans, such as greedy's, builds the methods, and runs the
 from __future__ import annotations
 
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from math import inf
 from typing import TYPE_CHECKING, Final
 
+from ...models.lazy_dataclass import dataclass
 from ...outcomes.bound import Source
 from ...outcomes.default_limits import greedy_harm
 from ...outcomes.measures.custom_tiers import custom_tiers, reported_bound

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...instances.other_schedulers.translate import without_translation
 from ...instances.written import identity_of, objects_of, written_documents
-from ...models.kubernetes import kueue
+from ...models.kubernetes import kueue, kueue_keys
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.pod import Pod
@@ -169,7 +169,7 @@ def _leave_to_kueue(
                 entry = entries[identity] = _entry(pod, _document_of(identity, documents), snapshot)
                 if entry.rebuilt and (gates := entry.manifest["spec"].get("schedulingGates")):
                     entry.rebuilt["spec"]["schedulingGates"] = gates  # the translation has lifted them
-        elif identity[0] == kueue.GROUP or (item.kind == "Job" and kueue.QUEUE in item.metadata.labels):
+        elif identity[0] == kueue.GROUP or (item.kind == "Job" and kueue_keys.QUEUE in item.metadata.labels):
             manifest = without_assigned_fields(deepcopy(_document_of(identity, documents)))
             entries[identity] = Entry(manifest, is_required=True)
 

@@ -3,18 +3,24 @@
 Source: kubernetes pkg/apis/apps/validation, pkg/apis/batch/validation, pkg/apis/core/validation.
 """
 
-from ...kubernetes.controllers import (
-    DaemonSet,
-    Deployment,
-    Job,
-    ReplicaSet,
-    ReplicationController,
-    StatefulSet,
-)
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from ..faults import FieldError, FieldErrors, in_enum
 from .metadata import new_selector_errors
 from .names import label_errors
 from .pod import new_template_errors
+
+if TYPE_CHECKING:
+    from ...kubernetes.controllers import (
+        DaemonSet,
+        Deployment,
+        Job,
+        ReplicaSet,
+        ReplicationController,
+        StatefulSet,
+    )
 
 
 def _common_errors(item: DaemonSet | Deployment | ReplicaSet | StatefulSet) -> FieldErrors:

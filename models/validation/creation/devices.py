@@ -6,21 +6,13 @@ does), a request policy on an unshared device, and a policy range that ends beyo
 Source: kubernetes pkg/apis/resource/validation (validateResourceSliceSpec and its callees).
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
 
+from ...kubernetes import resource_api
 from ...kubernetes.quantity import format_quantity, unit_ceil
-from ...kubernetes.resource_api import (
-    CapacityRequestPolicy,
-    CapacityRequestPolicyRange,
-    Counter,
-    CounterSet,
-    Device,
-    DeviceTaint,
-    DeviceTaintRule,
-    ResourceSlice,
-    ResourceSliceSpec,
-)
 from ..faults import FieldError, FieldErrors, at_most_items, child_path, required_text, unique
 from .metadata import new_node_selector_errors
 from .names import (
@@ -46,7 +38,7 @@ _MAX_DEVICES = 64
 _MAX_SETS, _MAX_SETS_WITH_DEVICES = 8, 32
 
 
-def new_slice_errors(item: ResourceSlice, *, has_valid_parts: bool = False) -> FieldErrors:
+def new_slice_errors(item: resource_api.ResourceSlice, *, has_valid_parts: bool = False) -> FieldErrors:
     """Validate a new slice. `has_valid_parts` says that each device and counter set has passed on its own."""
     spec = item.spec
     yield from format_errors(spec.driver, driver_name_error, "spec.driver")
@@ -64,30 +56,32 @@ def new_slice_errors(item: ResourceSlice, *, has_valid_parts: bool = False) -> F
         yield from new_counter_set_errors(counters, f"spec.sharedCounters[{index}]")
 
 
-def new_device_errors(device: Device, per_device: bool, path: str) -> FieldErrors:
+def new_device_errors(device: resource_api.Device, per_device: bool, path: str) -> FieldErrors:
     """Validate a device of a new slice, whose `perDeviceNodeSelection` is `per_device`."""
     yield from _device_errors(device, path)
     yield from _device_node_selection_errors(device, per_device, path)
 
 
-def new_counter_set_errors(counters: CounterSet, path: str) -> FieldErrors:
+def new_counter_set_errors(counters: resource_api.CounterSet, path: str) -> FieldErrors:
     """Validate a counter set of a new slice."""
     yield from format_errors(counters.name, label_name_error, f"{path}.name")
     yield from _counter_errors(counters.counters, f"{path}.counters")
 
 
-def _node_selection_errors(item: Device | ResourceSliceSpec, path: str) -> FieldErrors:
+def _node_selection_errors(
+    item: resource_api.Device | resource_api.ResourceSliceSpec, path: str
+) -> FieldErrors:
     if item.node_name is not None:
         yield from required_text(item.node_name, f"{path}.nodeName")
         yield from format_errors(item.node_name, object_name_error, f"{path}.nodeName")
     yield from new_node_selector_errors(item.node_selector, f"{path}.nodeSelector")
     if item.all_nodes is False:
         yield FieldError(f"{path}.allNodes", "must be true if set")
-    if isinstance(item, ResourceSliceSpec) and item.per_device_node_selection is False:
+    if isinstance(item, resource_api.ResourceSliceSpec) and item.per_device_node_selection is False:
         yield FieldError(f"{path}.perDeviceNodeSelection", "must be true if set")
 
 
-def _device_node_selection_errors(device: Device, per_device: bool, path: str) -> FieldErrors:
+def _device_node_selection_errors(device: resource_api.Device, per_device: bool, path: str) -> FieldErrors:
     node_selection = (device.node_name, device.node_selector, device.all_nodes)
     given = sum(value is not None for value in node_selection)
     if per_device and given != 1:
@@ -97,7 +91,7 @@ def _device_node_selection_errors(device: Device, per_device: bool, path: str) -
     yield from _node_selection_errors(device, path)
 
 
-def _counter_errors(counters: Mapping[str, Counter], path: str) -> FieldErrors:
+def _counter_errors(counters: Mapping[str, resource_api.Counter], path: str) -> FieldErrors:
     if not counters:
         yield FieldError(path, "required")
     yield from at_most_items(len(counters), _MAX_COUNTERS, path)
@@ -106,7 +100,7 @@ def _counter_errors(counters: Mapping[str, Counter], path: str) -> FieldErrors:
             yield FieldError(path, problem)
 
 
-def _device_errors(device: Device, path: str) -> FieldErrors:
+def _device_errors(device: resource_api.Device, path: str) -> FieldErrors:
     yield from format_errors(device.name, label_name_error, f"{path}.name")
     for name, attribute in device.attributes.items():
         if problem := attribute_name_error(name):
@@ -138,12 +132,12 @@ def _device_errors(device: Device, path: str) -> FieldErrors:
     yield from _condition_errors(device, path)
 
 
-def _taint_errors(taint: DeviceTaint, path: str) -> FieldErrors:
+def _taint_errors(taint: resource_api.DeviceTaint, path: str) -> FieldErrors:
     yield from format_errors(taint.key, qualified_name_error, f"{path}.key")
     yield from format_errors(taint.value, label_value_error, f"{path}.value")
 
 
-def _condition_errors(device: Device, path: str) -> FieldErrors:
+def _condition_errors(device: resource_api.Device, path: str) -> FieldErrors:
     for name, conditions in (
         ("bindingConditions", device.binding_conditions),
         ("bindingFailureConditions", device.binding_failure_conditions),
@@ -164,7 +158,7 @@ def _condition_errors(device: Device, path: str) -> FieldErrors:
         )
 
 
-def _policy_errors(policy: CapacityRequestPolicy, maximum: Fraction, path: str) -> FieldErrors:
+def _policy_errors(policy: resource_api.CapacityRequestPolicy, maximum: Fraction, path: str) -> FieldErrors:
     if not policy.valid_values and policy.valid_range is None:
         return
     if policy.default is None:
@@ -190,7 +184,7 @@ def _value_errors(values: Sequence[Fraction], default: Fraction, maximum: Fracti
 
 
 def _range_errors(
-    allowed: CapacityRequestPolicyRange, default: Fraction, maximum: Fraction, path: str
+    allowed: resource_api.CapacityRequestPolicyRange, default: Fraction, maximum: Fraction, path: str
 ) -> FieldErrors:
     if allowed.min is None:
         yield FieldError(f"{path}.min", "required")
@@ -211,7 +205,7 @@ def _range_errors(
             yield FieldError(f"{path}.step", f"must evenly divide the distance from min to {name}")
 
 
-def new_taint_rule_errors(rule: DeviceTaintRule) -> FieldErrors:
+def new_taint_rule_errors(rule: resource_api.DeviceTaintRule) -> FieldErrors:
     """Validate a new rule that taints devices."""
     yield from _taint_errors(rule.spec.taint, "spec.taint")
     selector = rule.spec.device_selector

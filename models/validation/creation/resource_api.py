@@ -3,18 +3,12 @@
 Source: kubernetes pkg/apis/resource/validation.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from ...kubernetes.requests import is_extended_resource
-from ...kubernetes.resource_api import (
-    DeviceClaim,
-    DeviceClass,
-    DeviceSubRequest,
-    DeviceToleration,
-    ExactDeviceRequest,
-    ResourceClaim,
-    ResourceClaimTemplate,
-)
 from ..faults import FieldError, FieldErrors
 from .metadata import map_errors
 from .names import (
@@ -26,6 +20,17 @@ from .names import (
     qualified_name_error,
 )
 from .resources import resource_name_error
+
+if TYPE_CHECKING:
+    from ...kubernetes.resource_api import (
+        DeviceClaim,
+        DeviceClass,
+        DeviceSubRequest,
+        DeviceToleration,
+        ExactDeviceRequest,
+        ResourceClaim,
+        ResourceClaimTemplate,
+    )
 
 
 def _toleration_errors(tolerations: Sequence[DeviceToleration], path: str) -> FieldErrors:

@@ -5,9 +5,15 @@ Unlike the API server, this does not check ports.
 Source: kubernetes pkg/apis/core/validation (ValidateService).
 """
 
-from ...kubernetes.controllers import Service
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from ..faults import FieldErrors, in_enum
 from .names import address_error, format_errors, label_errors
+
+if TYPE_CHECKING:
+    from ...kubernetes.controllers import Service
 
 
 def new_service_errors(service: Service) -> FieldErrors:

@@ -5,16 +5,11 @@ Unlike the API server, this accepts a volume without a source, and a CSINode dri
 Source: kubernetes pkg/apis/core/validation and pkg/apis/storage/validation.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from ...kubernetes.quantity import format_quantity
-from ...kubernetes.storage import (
-    CSINode,
-    CSIStorageCapacity,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    StorageClass,
-    TopologySelectorTerm,
-    VolumeAttachment,
-)
 from ...kubernetes.volumes import PersistentVolumeClaimSpec
 from ..faults import FieldError, FieldErrors, in_enum, required_text, unique
 from .metadata import new_node_selector_errors, new_selector_errors
@@ -26,6 +21,17 @@ from .names import (
     qualified_name_error,
 )
 from .sources import in_tree_errors
+
+if TYPE_CHECKING:
+    from ...kubernetes.storage import (
+        CSINode,
+        CSIStorageCapacity,
+        PersistentVolume,
+        PersistentVolumeClaim,
+        StorageClass,
+        TopologySelectorTerm,
+        VolumeAttachment,
+    )
 
 _EXCLUSIVE_MODE = "ReadWriteOncePod"
 

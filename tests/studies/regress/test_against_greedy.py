@@ -117,7 +117,7 @@ def test_options_override_only_their_own_settings():
 
 
 def test_gain_by_an_eviction_that_no_plan_may_make_is_no_win():
-    """Greedy evicts `spare`. The scheduler evicts a pod of higher priority instead, and so also places `wide`."""
+    """Greedy evicts `spare`. The scheduler evicts a pod of higher priority, and also places `wide`."""
     write_round(
         cluster=ks.cluster(
             ks.node("a", cpu="4"),
