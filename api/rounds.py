@@ -196,18 +196,17 @@ def explained_solution(cluster: Cluster, solved: SolvedRound, topology: bool | s
 
 
 def _explanation(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> dict[str, Any]:
-    """Return a plan's preconditions, root causes, broken gangs and notes."""
+    """Return a plan's preconditions, root causes, harm and notes."""
     from ..outcomes.applying.preconditions import with_preconditions
 
     plan, causes = with_preconditions(solved.plan, solved.cluster), _causes(solved, deadline=deadline)
     preemptions = Preemptions.of_plan(solved.cluster, plan)
     notes = (*cluster.notes, *victim_notes(preemptions, deadline), *plan.notes)
-    gangs = preemptions.broken_gangs()
     return {
         **{name: value for name, value in plan if value is not getattr(solved.plan, name)},
         "pending_causes": causes,
         "notes": notes,
-        "broken_gangs": gangs,
+        **preemptions.harm_fields(),
     }
 
 

@@ -450,10 +450,10 @@ def log_loaded(snapshot: Snapshot) -> None:
         status(describe_input(snapshot))
 
 
-def write_notes(name: str, notes: Iterable[str]) -> None:
-    """Write an input's notes to stderr."""
+def write_notes(name: str, notes: Iterable[str], *, waits: bool = False) -> None:
+    """Write an input's notes to stderr; `waits` is as in `note`."""
     for line in notes:
-        note(Note.of(line).with_source(name))
+        note(Note.of(line).with_source(name), waits=waits)
 
 
 def limits_of(cli_options: Mapping[str, Any]) -> EvictionLimits:

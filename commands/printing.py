@@ -130,7 +130,7 @@ class Printing:
             notes = [line for line in notes if reported not in line]
         report: Callable[..., RenderableType] = result.report
         with holding_interrupts():
-            write_notes(cluster.name, notes)
+            write_notes(cluster.name, notes, waits=True)
             with bulk_allocation():
                 document = result.dump() if self.output in _DOCUMENTS else {}
             self.emit(document, report if view is None else partial(report, view), lambda: names, **layout)
@@ -169,7 +169,8 @@ class Printing:
         several : bool
             Whether more answers follow.
         """
-        flush_notes()
+        if self.output == "name" or self.output in _DOCUMENTS:
+            flush_notes()
         if self.output == "name":
             from ..reports.terminal.text import escape_unprintable
 
@@ -184,10 +185,13 @@ class Printing:
             text = as_json(document, compact=compact) if self.output == "json" else as_yaml(document)
             click.echo(text, nl=False)
         else:
-            from ..reports.terminal.output import show
+            from ..reports.terminal.output import is_crowded, show
             from ..reports.terminal.page import Layout
 
-            show(report(), sys.stdout, Layout(self.show_all, self.headers, take_recent_lines()))
+            content, layout = report(), partial(Layout, self.show_all, self.headers)
+            shares_screen = sys.stdout.isatty() and sys.stderr.isatty()
+            flush_notes(lambda notes: shares_screen and is_crowded(content, sys.stdout, layout(notes)))
+            show(content, sys.stdout, layout(take_recent_lines()))
             if several:
                 click.echo()
 

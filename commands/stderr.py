@@ -17,7 +17,7 @@ from .help import shared_option
 from .options import options
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from ..api.observer import Observer
     from ..models.plan import Plan
@@ -69,11 +69,12 @@ def _is_set(flag: str) -> bool:
     return ctx is not None and bool(ctx.meta.get(flag))
 
 
-def note(message: str) -> None:
+def note(message: str, *, waits: bool = False) -> None:
     """Write a note to stderr, unless --quiet was given.
 
     Without --verbose, an answer has at most `_MAX_NOTES` short notes. The first warnings appear at once. All
     other notes wait for `flush_notes`, so that routine ones neither displace a warning nor precede an error.
+    So does a warning that `waits`.
     """
     ctx, message = click.get_current_context(silent=True), Note.of(message)
     if ctx is None or is_verbose():
@@ -83,17 +84,26 @@ def note(message: str) -> None:
         ctx.call_on_close(partial(_flush_without_answer, ctx))
     is_written: dict[Note, bool] = ctx.meta.setdefault(_NOTES, {})
     if message not in is_written:
-        is_written[message] = message.is_warning and sum(is_written.values()) < _MAX_NOTES - 1
+        is_written[message] = message.is_warning and not waits and sum(is_written.values()) < _MAX_NOTES - 1
         if is_written[message]:
             status(f"note: {_shortened(message)}")
 
 
-def flush_notes() -> None:
-    """Write the waiting notes for which lines are left, warnings first, and count the others."""
+def flush_notes(crowds_screen: Callable[[Sequence[str]], bool] = lambda _: False) -> None:
+    """Write the waiting notes for which lines are left, warnings first, and count the others.
+
+    If `crowds_screen` holds for them and the earlier lines, only the first is written.
+    """
     ctx = click.get_current_context(silent=True)
     is_written: dict[Note, bool] = ctx.meta.get(_NOTES, {}) if ctx else {}
     waiting = sorted((each for each in is_written if not is_written[each]), key=lambda n: n.rank)
     lines = list(map(_shortened, waiting[: _MAX_NOTES - sum(is_written.values())]))
+    if (
+        ctx
+        and lines[1:]
+        and crowds_screen([*ctx.meta.get(_WRITTEN, ()), *(f"kubestow: note: {x}" for x in lines)])
+    ):
+        del lines[1:]
     if hidden := len(waiting) - len(lines):
         lines[-1] += f" (-v shows {hidden} more {'note' if hidden == 1 else 'notes'})"
     is_written.clear()

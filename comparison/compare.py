@@ -29,8 +29,8 @@ from ..solver.options import SolveOptions
 from ..solver.round import ReplayedRound, RoundRequest
 from .analyses import run_analysed
 from .given import score_given
-from .harm.gangs import with_broken_gangs
 from .harm.notes import harm_notes
+from .harm.recorded import with_harm
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -108,7 +108,7 @@ def compare(
             "given": explained.given,
         }
     )
-    comparison = with_broken_gangs(comparison, best.cluster)
+    comparison = with_harm(comparison, best.cluster)
     if not without_evictions or optimal.stats.interrupted:
         return comparison
     if optimal.evictions:

@@ -273,7 +273,7 @@ class WithoutViolations(PlanModel):
 class Losses(PlanModel):
     """A plan's excess over greedy in violations, evictions and broken gangs, and its lack of running pods.
 
-    `first_difference` is the tier whose gain they pay for, if any.
+    `first_difference` is the tier whose gain they pay for, if any, and `gain` its distance from greedy's.
     """
 
     violations: int
@@ -281,6 +281,7 @@ class Losses(PlanModel):
     running_pods: int
     broken_gangs: int = 0
     first_difference: str | None = None
+    gain: int = 0
 
 
 class BrokenGang(PlanModel):
@@ -289,6 +290,17 @@ class BrokenGang(PlanModel):
     pod_group: str
     members: int
     min_count: int
+
+
+Protection = Literal["static", "daemonSet", "notSafeToEvict", "doNotDisrupt", "noController"]
+"""Why a running pod is protected from eviction by default (docs/model.md)."""
+
+
+class ProtectedVictim(PlanModel):
+    """A protected pod that a plan evicts."""
+
+    pod: str
+    protection: Protection
 
 
 class ExtraRight(PlanModel):
@@ -322,7 +334,7 @@ class Plan(DocumentModel):
     `pending_causes` groups the unscheduled pods of `solve`, and of greedy in `compare`, by root cause. Their
     optimal plan has `without_violations` if it violates a PodDisruptionBudget, and `extra_rights`; if those
     could not be counted in time, it has `extra_rights_unknown` instead. That of `solve` has its `losses`.
-    The plans of `solve` and `compare` list the running gangs that they break in `broken_gangs`.
+    The plans of `solve` and `compare` list their `broken_gangs` and their `protected_victims`.
     A plan with victims has `immediate_bindings` if they are valid before any victim leaves.
     A plan that is a run of greedy with other settings, ties or order names that `greedy_variant`.
     kube-scheduler can put none of the plan's pods on the `open_nodes` while the plan is applied.
@@ -350,6 +362,7 @@ class Plan(DocumentModel):
     extra_rights_unknown: bool = False
     losses: Losses | None = None
     broken_gangs: tuple[BrokenGang, ...] = ()
+    protected_victims: tuple[ProtectedVictim, ...] = ()
     limits: Limits | None = None
     weight_by: str = ""
     certificates: tuple[Certificate, ...] = ()
@@ -383,6 +396,7 @@ class Plan(DocumentModel):
         "extra_rights_unknown",
         "losses",
         "broken_gangs",
+        "protected_victims",
     )
 
     def valid_releases(self) -> tuple[str, ...]:

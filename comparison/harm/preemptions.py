@@ -6,9 +6,10 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from ...framework.build import build_cluster
+from ...framework.rules.protection import protection
 from ...framework.state.moves import Bind, Leave, Mark
 from ...models.lazy_dataclass import dataclass
-from ...models.plan import BrokenGang
+from ...models.plan import BrokenGang, ProtectedVictim
 from ...outcomes.device_allocations import read_allocations
 from ...outcomes.measures.running_gangs import broken_gangs
 from ...outcomes.outcome import Outcome
@@ -74,6 +75,19 @@ class Preemptions:
             BrokenGang(pod_group=group.key, members=n_members, min_count=group.quorum)
             for group, n_members in broken_gangs(self.cluster, outcome.placed, outcome.victims)
         )
+
+    def harm_fields(self) -> dict[str, Any]:
+        """Return a plan's `broken_gangs` and `protected_victims`."""
+        victims, pods = set(self.victims), self.snapshot.pods if self.victims else ()
+        running = (
+            pod for pod in pods if pod.key in victims and pod.spec.node_name and not pod.is_terminating
+        )
+        protected = tuple(
+            ProtectedVictim(pod=pod.key, protection=kind)
+            for pod in running
+            if (kind := protection(pod, self.snapshot.now))
+        )
+        return {"broken_gangs": self.broken_gangs(), "protected_victims": protected}
 
     def outcome_on(self, cluster: Cluster) -> Outcome:
         """Return the decisions by index, evictions first. Pods and nodes that a cluster lacks are omitted."""

@@ -37,8 +37,11 @@ def losses_to(greedy: GreedyResult, solved: SolvedRound) -> Losses | None:
     )
     if not any(count for _, count in losses):
         return None
-    deciding = _deciding_tier(solved)
-    return losses.model_copy(update={"first_difference": deciding[0].name if deciding else None})
+    if (deciding := _deciding_tier(solved)) is None:
+        return losses
+    tier, greedy_value = deciding
+    gain = tier.value - greedy_value if tier.sense == "max" else greedy_value - tier.value
+    return losses.model_copy(update={"first_difference": tier.name, "gain": gain})
 
 
 def _deciding_tier(solved: SolvedRound) -> tuple[Tier, int] | None:
@@ -73,8 +76,8 @@ def describe_shortfall(solved: SolvedRound, *others: SolvedRound, counts_pods: b
         return ""
     tier, greedy_value = deciding
     return (
-        f"the optimal plan leaves less in use than greedy's ({'; '.join(fewer)}), for its gain in "
-        f"{tier_text(tier.name)}: {tier.value} against {greedy_value}"
+        f"the optimal plan uses less of the cluster than greedy's ({'; '.join(fewer)}), "
+        f"in order to do better in {tier_text(tier.name)} ({tier.value} against {greedy_value})"
     )
 
 

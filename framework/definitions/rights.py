@@ -46,7 +46,7 @@ FOR_TOPOLOGY_GROUP: Final = Right(
 )
 FOR_MEMBER: Final = Right(
     "member",
-    "preempt by a member's own priority and policy, only by its group's",
+    "use a group member's own priority and preemptionPolicy (it uses the group's)",
     "schedule_one_podgroup.go",
     (V1_36, V1_37),
 )
@@ -61,7 +61,9 @@ BESIDE_AFFINITY: Final = Right(
     "affinity", "preempt for a pod whose affinity needs a pod of lower priority", "default_preemption.go"
 )
 BEYOND_NEED: Final = Right(
-    "need", "preempt for a pod that fits elsewhere, or choose these victims", "default_preemption.go"
+    "need",
+    "choose the same victims (it evicts other pods, or none if the pod already fits somewhere)",
+    "default_preemption.go",
 )
 
 RIGHTS: Final = {

@@ -6,7 +6,7 @@ Sources: karpenter pkg/utils/pod/scheduling.go, pkg/controllers/state/statenode.
 from __future__ import annotations
 
 from itertools import product
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes import karpenter
 from ...models.kubernetes.annotations import (
@@ -25,7 +25,16 @@ if TYPE_CHECKING:
 
     from ...models.kubernetes.pod import Pod
     from ...models.moves import MoveOptions
+    from ...models.plan import Protection
     from ...models.snapshot import Snapshot
+
+_REASONS: Final[dict[Protection, str]] = {
+    "daemonSet": "it is a DaemonSet pod",
+    "static": "it is a static pod",
+    "notSafeToEvict": f'it is annotated {SAFE_TO_EVICT}: "false"',
+    "doNotDisrupt": f"it is annotated {DO_NOT_DISRUPT}",
+    "noController": "it has no controller to recreate it",
+}
 
 
 def do_not_disrupt(pod: Pod, now: datetime) -> bool:
@@ -40,19 +49,24 @@ def do_not_disrupt(pod: Pod, now: datetime) -> bool:
     return seconds > 0 and (start is None or (now - start).total_seconds() < seconds)
 
 
-def why_protected(pod: Pod, now: datetime) -> str | None:
+def protection(pod: Pod, now: datetime) -> Protection | None:
     """Return why a running pod is no victim by default; None if it may be one.
 
     A hand-written pod, which has no UID, stands for a replica even if it names no controller.
     """
     metadata = pod.metadata
     if belongs_to_node(pod):
-        return "it is a DaemonSet pod" if is_daemon(pod) else "it is a static pod"
+        return "daemonSet" if is_daemon(pod) else "static"
     if metadata.annotations.get(SAFE_TO_EVICT) == "false":
-        return f'it is annotated {SAFE_TO_EVICT}: "false"'
+        return "notSafeToEvict"
     if do_not_disrupt(pod, now):
-        return f"it is annotated {DO_NOT_DISRUPT}"
-    return "it has no controller to recreate it" if metadata.uid and metadata.controller is None else None
+        return "doNotDisrupt"
+    return "noController" if metadata.uid and metadata.controller is None else None
+
+
+def why_protected(pod: Pod, now: datetime) -> str | None:
+    """Return a pod's `protection` as a clause."""
+    return _REASONS[kind] if (kind := protection(pod, now)) else None
 
 
 def keeps_data_on_host(pod: Pod) -> bool:

@@ -101,6 +101,7 @@ def _unchecked_fields(plan: Plan) -> Finding:
         "withoutViolations": plan.without_violations,
         "losses": plan.losses,
         "brokenGangs": plan.broken_gangs,
+        "protectedVictims": plan.protected_victims,
     }
     present = [name for name, summary in summaries.items() if summary]
     claim = "; ".join(["stats: how the plan was found, how long it took", *present])

@@ -15,9 +15,9 @@ from ...models.plan import ComparedPod, Comparison, Plan
 from ...models.tiers import is_built_in_cost
 from ..diagnosis.pending import is_shortage, next_command
 from ..terminal.entries import Indented
-from ..terminal.listings import Listings
 from ..terminal.output import section
 from ..terminal.page import UnlessCrowded
+from ..terminal.summaries import Decisions, Summary
 from ..terminal.text import count
 from ..terminal.tiers import compared_tiers_section, value_cells
 from ..terminal.view import EVERYTHING, View
@@ -28,6 +28,7 @@ from .outcomes import SAME_RULES, SAME_RULES_MEANING, awaiting_victims, compared
 from .plan import INADMISSIBLE, MORE_TIME, closing_lines, describe_limits, verdict, without_violations_lines
 from .rights import rights_lines
 from .verdict import comparison_conclusion, deciding_tier, given_findings, loss_lines, variant_lines
+from .workload_tables import WorkloadTables
 
 _MAX_PRIORITIES: Final = 5
 
@@ -71,7 +72,7 @@ def _outcomes(comparison: Comparison, view: View, *, is_brief: bool) -> list[Ren
 def _legend(comparison: Comparison, view: View, *, is_brief: bool) -> Iterator[tuple[str, list[str]]]:
     """Yield the heading of each outcome, with sentences on what it is and how far it can be trusted."""
     optimal, greedy = comparison.optimal, comparison.greedy
-    fault = INADMISSIBLE if view.show_all else "It preempts in a way that other plans may not; see --all."
+    fault = INADMISSIBLE if view.show_all else "It makes needless or invalid evictions; see --all."
     remarks = [] if greedy.stats.admissible else [fault]
     if awaiting := awaiting_victims(comparison):
         remarks.append(
@@ -110,19 +111,30 @@ def _decisions(comparison: Comparison, view: View) -> RenderableType:
             decisions.evictions(optimal, view),
             decisions.broken_gangs(optimal, view),
             decisions.fallbacks(optimal, view),
+            decisions.domains(optimal, view),
         ]
     scored = _scored(comparison)
     name = "Greedy" if scored is greedy else "The given plan"
     theirs = [decisions.evictions(scored, view, f"{name} evicts")]
-    if not scored.pending_causes or scored.pending_causes != optimal.pending_causes:
-        pending = decisions.pending(scored, view, f"{name} leaves pending", greedy)
-        theirs.append(replace(pending, first_rows=1))
-    if scored is greedy:  # the table has its totals
+    has_own_causes = not scored.pending_causes or scored.pending_causes != optimal.pending_causes
+    if has_own_causes:
+        theirs.append(decisions.pending(scored, view, f"{name} leaves pending", greedy))
+    if scored is greedy:  # the table of outcomes has its totals
         theirs = [replace(each, is_minor=True) for each in theirs]
-    if comparison.without_evictions:
-        theirs.append(decisions.without_evictions(comparison.without_evictions.pods, view))
-    heading, essential = "The optimal plan", [each for each in theirs if not each.is_minor]
-    return UnlessCrowded([Listings([ours, theirs], heading)], [Listings([ours, essential], heading)])
+    if without := comparison.without_evictions:
+        theirs.append(decisions.without_evictions(without.pods, view))
+
+    def summaries() -> list[Summary]:
+        best, other = WorkloadTables(optimal, view, greedy), WorkloadTables(scored, view, greedy)
+        tables = [best.pending()] if comparison.hindsight else best.all()
+        tables += [best.without_evictions(without.pods)] if without else []
+        owner = "GREEDY" if scored is greedy else "GIVEN PLAN"
+        others = [other.victims(f"{owner} EVICTS")]
+        others += [other.pending(f"{owner} LEAVES PENDING")] if has_own_causes else []
+        return [*tables, *(each.as_minor() if scored is greedy else each for each in others)]
+
+    has_rows = any(True for each in ours for _ in each.items())
+    return Decisions([ours, theirs], summaries, "The optimal plan" if has_rows else "")
 
 
 def _scored(comparison: Comparison) -> Plan:

@@ -11,7 +11,7 @@ from ...models.plan import Comparison, Plan
 from ...models.tiers import BELOW_LEVELS, kind_of, level_tier, tier_text
 from ..terminal.output import section
 from ..terminal.text import listed
-from .plan import n_violations
+from .plan import n_fallbacks, n_violations
 
 SAME_RULES: Final = "same-rules"
 """The heading of `Comparison.equal_rights`."""
@@ -89,6 +89,10 @@ def _measures(
     yield _Measure("PDB violations", {name: n_violations(plan) for name, plan in plans.items()}, -1)
     if any((broken := {name: len(plan.broken_gangs) for name, plan in plans.items()}).values()):
         yield _Measure("running gangs broken", broken, -1)
+    if any((protected := {name: len(plan.protected_victims) for name, plan in plans.items()}).values()):
+        yield _Measure("protected pods evicted", protected, -1)
+    if any((fallbacks := {name: n_fallbacks(plan) for name, plan in plans.items()}).values()):
+        yield _Measure("spread fallbacks", fallbacks, -1)
     if comparison.running:
         yield _Measure("pods running afterwards", running)
         yield from _priorities(comparison, max_priorities)

@@ -18,16 +18,17 @@ from ...models.plan import Limits, Losses, Plan, Tier
 from ...models.tiers import SOFT_TIERS, kind_of, level_tier, tier_text
 from ..diagnosis.pending import next_command
 from ..terminal.evictions import evictions_section
-from ..terminal.listings import DetailHint, Listings
 from ..terminal.output import section
 from ..terminal.page import UnlessCrowded
 from ..terminal.section import RowGroup
+from ..terminal.summaries import Decisions
 from ..terminal.text import count, listed, unchecked_remark, without_node_counts
 from ..terminal.view import EVERYTHING, View
 from . import decisions
 from .conditions import baseline_lines, greedy_label
 from .exposure import exposure_lines
 from .rights import rights_lines
+from .workload_tables import WorkloadTables
 
 INADMISSIBLE: Final = (
     "It evicts as no plan may: needlessly, a pod that it has just bound, for a gang that it has started, "
@@ -37,11 +38,13 @@ MORE_TIME: Final = (
     "a longer --time-limit (or --work-limit) may improve or prove the plan; it excludes loading"
 )
 
+_DETAIL_HINT: Final = "--all lists every pod with its node, and each objective with its bound."
+
 _REASONS: Final = {
-    "weight": "--weight-by ranks first",
-    "scheduled": "higher priorities win",
-    "violations": "keeping PDBs ranks first",
-    "evicted": "higher priorities are evicted last",
+    "weight": "to gain in --weight-by",
+    "scheduled": "to schedule more important pods",
+    "violations": "to avoid PDB violations",
+    "evicted": "to evict fewer important pods",
 }
 """Why a plan accepts fewer running pods than greedy's, by the kind of the first tier that differs."""
 
@@ -53,12 +56,13 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
     """Return a plan's verdict, decisions and pending pods; with all rows, also its tiers and messages."""
     parts = [*headline(plan, view), *view.filter_note]
     listings = [decisions.broken_gangs(plan, view), decisions.fallbacks(plan, view)]
-    listings += decisions.groups_and_devices(plan, view)
+    listings += [decisions.domains(plan, view), decisions.devices(plan, view)]
     if view.wide:
         parts += [*_placements_in_detail(plan, view), *evictions_section("Evictions", plan.evictions, view)]
+        listings.insert(0, decisions.protected_victims(plan, view))
     else:
         listings[:0] = [*decisions.placements(plan, view), decisions.evictions(plan, view)]
-    parts.append(Listings([listings, [decisions.pending(plan, view)]]))
+    parts.append(Decisions([listings, [decisions.pending(plan, view)]], WorkloadTables(plan, view).all))
     if view.show_all:
         from ..terminal.tiers import is_trivial, tiers_section
 
@@ -84,7 +88,7 @@ def _next_step(plan: Plan, view: View) -> str:
 
 def closing_lines(next_step: str, view: View) -> list[RenderableType]:
     """Return the way to more detail and the next step, which never wraps."""
-    hint = [] if view.show_all else [DetailHint()]
+    hint = [] if view.show_all else [Text(_DETAIL_HINT, "dim")]
     step = [Text(f"next: {next_step}", no_wrap=True, overflow="ignore")] if next_step else []
     return [UnlessCrowded([Text(""), *hint, *step], [*hint, *step])] if hint or step else []
 
@@ -92,6 +96,11 @@ def closing_lines(next_step: str, view: View) -> list[RenderableType]:
 def n_violations(plan: Plan) -> int:
     """Return how many evictions violate a PDB."""
     return sum(bool(eviction.violates) for eviction in plan.evictions)
+
+
+def n_fallbacks(plan: Plan) -> int:
+    """Return how many spread fallbacks are applied."""
+    return sum(fallback.applied for fallback in plan.fallbacks)
 
 
 def summary(plan: Plan) -> str:
@@ -104,8 +113,9 @@ def summary(plan: Plan) -> str:
     ]
     if plan.broken_gangs:
         parts.append(count(len(plan.broken_gangs), "gang") + " broken")
-    applied = sum(fallback.applied for fallback in plan.fallbacks)
-    if applied:
+    if plan.protected_victims:
+        parts.append(count(len(plan.protected_victims), "protected pod") + " evicted")
+    if applied := n_fallbacks(plan):
         parts.append(count(applied, "fallback") + " applied")
     return ", ".join(parts)
 
@@ -150,9 +160,11 @@ def headline(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
     style = "bold green" if plan.status == "OPTIMAL" else "bold"
     is_short = plan.status == "OPTIMAL" or plan.scheduler != "optimal" or view.show_all
     replayed = f", replayed in {count(len(plan.steps), 'step')}" if plan.stats.verified and is_short else ""
+    is_capped = plan.scheduler == "optimal" and plan.limits and plan.limits.disruption and n_violations(plan)
+    within_limits = "; no PDB is violated further than by kube-scheduler" if is_capped else ""
     lines: list[RenderableType] = [
         Text.assemble((plan.instance, "bold"), ": ", (summary(plan), style)),
-        Text(verdict(plan) + replayed),
+        Text(verdict(plan) + replayed + within_limits),
     ]
     lines += [Text(line, "yellow") for line in warning_lines(plan, show_all=view.show_all)]
     chosen = [
@@ -174,7 +186,7 @@ def warning_lines(plan: Plan, *, show_all: bool = True) -> list[str]:
     )
     return [
         *baseline_lines(plan.other_systems),
-        *([f"Worse than greedy: {'; '.join(loss_texts(plan, plan.losses))}."] if plan.losses else []),
+        *(_trade_lines(plan, plan.losses) if plan.losses else []),
         *(
             f"{line} Forbid them with --rights kube-scheduler."
             for line in rights_lines(plan, show_all=show_all)
@@ -182,6 +194,19 @@ def warning_lines(plan: Plan, *, show_all: bool = True) -> list[str]:
         *without_violations_lines(plan),
         *exposure,
     ]
+
+
+def _trade_lines(plan: Plan, losses: Losses) -> list[str]:
+    """Return a plan's gain over greedy and its losses."""
+    cost = "; ".join(loss_texts(plan, losses))
+    if not losses.first_difference or losses.gain <= 0:
+        return [f"Worse than kube-scheduler: {cost}."]
+    level, name = level_tier(losses.first_difference), tier_text(losses.first_difference)
+    if level and level.kind == "scheduled":
+        gain = f"schedules {count(losses.gain, 'more pod')} of priority {level.priority}"
+    else:
+        gain = f"better by {losses.gain} in {name}"
+    return [f"Gain over kube-scheduler: {gain}.", f"Cost: {cost}."]
 
 
 def loss_texts(plan: Plan, losses: Losses) -> list[str]:
@@ -197,10 +222,10 @@ def loss_texts(plan: Plan, losses: Losses) -> list[str]:
     if losses.broken_gangs > 0:
         texts.append(f"{count(losses.broken_gangs, 'more broken gang')} (protect with --never-evict)")
     if losses.running_pods > 0:
-        reason = _REASONS.get(kind_of(losses.first_difference or ""), "other objectives rank first")
+        reason = _REASONS.get(kind_of(losses.first_difference or ""), "to gain in another objective")
         # A limit on evictions is sure to prevent this loss only if greedy's plan changes nothing.
         is_greedy_idle = losses.evictions == len(plan.evictions) == losses.running_pods + len(plan.placed())
-        remedy = "forbid with --max-evictions 0" if is_greedy_idle else f"intended: {reason}"
+        remedy = "forbid with --max-evictions 0" if is_greedy_idle else reason
         texts.append(f"{count(losses.running_pods, 'fewer running pod')} ({remedy})")
     return texts
 

@@ -22,9 +22,12 @@ def rights_lines(plan: Plan, *, show_all: bool) -> list[str]:
     if not counts:
         return []
     shown = counts.most_common(None if show_all else 1)
-    actions = "; ".join(action_of(name) + (f" ({n} of them)" if len(counts) > 1 else "") for name, n in shown)
-    pods = f"{count(counts.total(), 'pod')} {'needs' if counts.total() == 1 else 'need'}"
-    return [f"{pods} extra preemptions: kube-scheduler does not {actions}."]
+    actions = "; ".join(
+        (f"for {n} of them, " if len(counts) > 1 else "") + f"it does not {action_of(name)}"
+        for name, n in shown
+    )
+    pods = f"{count(counts.total(), 'pod')} {'relies' if counts.total() == 1 else 'rely'}"
+    return [f"{pods} on evictions that kube-scheduler would not make: {actions}."]
 
 
 def action_of(name: str) -> str:

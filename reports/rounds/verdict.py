@@ -79,7 +79,12 @@ def _gain(comparison: Comparison, tier: ComparedTier, gained: Sequence[str] = ()
         names = f": {listed_pods(gained, 3)}" if len(gained) == n_pods else ""
         return f"schedules {count(n_pods, 'more pod')} of priority {level.priority} than greedy{names}"
     if level:
-        return f"needs fewer {tier_text(tier.name)} than greedy: {values}"
+        harm = (
+            "causes fewer PDB violations"
+            if level.victim is None
+            else f"evicts fewer pods of priority {level.victim}"
+        )
+        return f"{harm} than greedy to schedule priority {level.priority}: {values}"
     return f"beats greedy in {tier_text(tier.name)}: {values}"
 
 
@@ -102,9 +107,11 @@ def _no_gain(comparison: Comparison) -> str:
 
 def loss_lines(comparison: Comparison) -> list[str]:
     """Say in which ways our plans are worse than greedy's, each with the option that forbids it."""
-    losses = {"Worse than greedy": [*_losses(comparison, comparison.optimal), *drawbacks(comparison)]}
+    tier = deciding_tier(comparison, comparison.tiers)
+    subject = "Cost, compared with greedy" if tier and _is_gain(tier) else "Worse than greedy"
+    losses = {subject: [*_losses(comparison, comparison.optimal), *drawbacks(comparison)]}
     if comparison.equal_rights:
-        losses[f"Worse with {SAME_RULES}"] = [*_losses(comparison, comparison.equal_rights)]
+        losses[f"Cost of the {SAME_RULES} plan"] = _losses(comparison, comparison.equal_rights)
     return [f"{subject}: {'; '.join(texts)}." for subject, texts in losses.items() if texts]
 
 

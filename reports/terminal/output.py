@@ -21,9 +21,6 @@ PLAIN_WIDTH = 120
 #: The row limits that are tried in turn until a report fits in `LINES` lines.
 _LISTING_ROWS = (ROWS, 30, 20, 14, 10, 7, 5, 3)
 
-#: With fewer lines left for `Listings`, a page is crowded if they are cut.
-_AMPLE_LINES = 14
-
 
 def console(file: IO[str], layout: Layout | None = None) -> Page:
     """Return a console for `file` that uses styles and live updates only on a terminal.
@@ -58,10 +55,17 @@ def show(report: RenderableType, file: IO[str], layout: Layout | None = None) ->
     file.writelines(line.rstrip() + "\n" for line in escape_unprintable(capture.get()).split("\n")[:-1])
 
 
+def is_crowded(report: RenderableType, file: IO[str], layout: Layout) -> bool:
+    """Whether a report and its notes leave too few lines for its decisions."""
+    target = console(file, layout)
+    _shrink_listings(report, target)
+    return target.is_crowded
+
+
 def _shrink_listings(report: RenderableType, target: Page) -> None:
     """Choose the most detailed layout with which the report fits in `LINES` lines.
 
-    If none fits, the least detailed one is used. `Listings` then get the rest of the screen.
+    If none fits, the least detailed one is used. `Decisions` then get the rest of the screen.
     """
     if target.layout.show_all:
         return
@@ -71,16 +75,16 @@ def _shrink_listings(report: RenderableType, target: Page) -> None:
         lines = Segment.split_lines(target.render(report, options))
         return [Segment.get_line_length(line) for line in islice(lines, LINES + 1)]
 
-    target.spare_lines = 0
+    target.spare_lines = None
     for brief, rows in product((False, True), _LISTING_ROWS):
         target.brief, target.listing_rows = brief, rows
         if len(widths := line_widths()) <= LINES:
             break
-    target.spare_lines = spare_lines = _spare_lines(target, widths)
-    if target.is_cut and spare_lines < _AMPLE_LINES:
+    target.spare_lines = _spare_lines(target, widths)
+    if target.is_cut:
         line_widths()  # sets `is_cut` for these spare lines
-    if spare_lines <= 0 or (target.is_cut and spare_lines < _AMPLE_LINES):
-        target.is_crowded, target.spare_lines = True, 0
+    if target.is_cut:
+        target.is_crowded, target.spare_lines = True, None
         target.spare_lines = _spare_lines(target, line_widths())
 
 

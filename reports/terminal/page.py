@@ -16,7 +16,7 @@ MIN_ROWS: Final = 10
 #: The target length of a report. Tables of pods and nodes are shortened until the report fits.
 LINES: Final = 60
 
-#: The least height of the screen that `Listings` fill, with the command above them and the next prompt.
+#: The least height of the screen that `Decisions` fill, with the command above them and the next prompt.
 SCREEN_LINES: Final = 40
 
 _RESERVED_LINES: Final = 5
@@ -47,8 +47,8 @@ class Page(Console):
 
     `listing_rows` is a further row limit for tables that grow with the cluster. `brief` is set if the report
     is too long even with the lowest such limit; `Details` are then replaced by their summaries.
-    `Listings` may take `spare_lines` more lines than their shortest form. If that would be too few, the page
-    `is_crowded`. They set `is_cut` if they omit a decision.
+    `Decisions` may take `spare_lines`, which is None while the rest is measured. They set `is_cut` if that
+    is too few, and the page then `is_crowded`.
     """
 
     def __init__(self, layout: Layout, **options: Any) -> None:
@@ -58,7 +58,7 @@ class Page(Console):
         self.brief = False
         self.is_crowded = False
         self.is_cut = False
-        self.spare_lines = SCREEN_LINES
+        self.spare_lines: int | None = SCREEN_LINES
 
     @staticmethod
     def of(target: Console) -> "Page":

@@ -30,6 +30,18 @@ def _fits(cell: RenderableType, width: int) -> bool:
     return isinstance(cell, Text) and cell.plain.isprintable() and cell.cell_len <= width
 
 
+def wrapped(target: Console, line: Text, indent: int) -> Iterator[Text]:
+    """Wrap a line between words with a hanging indent, except in a pipe."""
+    line.rstrip()
+    while wraps_rows(target) and len(line) > target.width:
+        end = line.plain.rfind(" ", indent + 1, target.width + 1)
+        if end < 0 and (end := line.plain.find(" ", max(target.width, indent + 1))) < 0:
+            break
+        yield line[:end]
+        line = Text(" " * indent) + line[len(line) - len(line.plain[end:].lstrip(" ")) :]
+    yield line
+
+
 class Rows:
     """A table's rows. If they overflow or squeeze a column of sentences, each row becomes a block of lines.
 

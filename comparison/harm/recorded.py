@@ -1,4 +1,4 @@
-"""Record the running gangs that the plans of a comparison take below their `minCount`."""
+"""Record the broken gangs and the protected victims of each plan of a comparison."""
 
 from __future__ import annotations
 
@@ -11,14 +11,13 @@ if TYPE_CHECKING:
     from ...models.plan import Comparison, Plan
 
 
-def with_broken_gangs(comparison: Comparison, cluster: Cluster) -> Comparison:
-    """Return a comparison in which each plan has its `broken_gangs`."""
+def with_harm(comparison: Comparison, cluster: Cluster) -> Comparison:
+    """Return a comparison in which each plan has its `broken_gangs` and `protected_victims`."""
     plans: dict[str, Plan] = {
         name: plan
         for name in ("optimal", "greedy", "equal_rights", "given")
         if (plan := getattr(comparison, name))
     }
     for name, plan in plans.items():
-        broken = Preemptions.of_plan(cluster, plan).broken_gangs()
-        plans[name] = plan.model_copy(update={"broken_gangs": broken})
+        plans[name] = plan.model_copy(update=Preemptions.of_plan(cluster, plan).harm_fields())
     return comparison.model_copy(update=plans)
