@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import shutil
 import sys
+import textwrap
 import threading
 from collections import deque
 from contextlib import contextmanager
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
 STATUS_DELAY: Final = 1.0
 """Seconds before a delayed status line appears."""
 
+_PREFIX: Final = "kubestow: "
 _MAX_NOTES: Final = 3
 _MAX_NOTE_LENGTH: Final = 320
 
@@ -86,7 +89,7 @@ def note(message: str, *, waits: bool = False) -> None:
     if message not in is_written:
         is_written[message] = message.is_warning and not waits and sum(is_written.values()) < _MAX_NOTES - 1
         if is_written[message]:
-            status(f"note: {_shortened(message)}")
+            status(_note_text(_shortened(message)))
 
 
 def flush_notes(crowds_screen: Callable[[Sequence[str]], bool] = lambda _: False) -> None:
@@ -98,17 +101,14 @@ def flush_notes(crowds_screen: Callable[[Sequence[str]], bool] = lambda _: False
     is_written: dict[Note, bool] = ctx.meta.get(_NOTES, {}) if ctx else {}
     waiting = sorted((each for each in is_written if not is_written[each]), key=lambda n: n.rank)
     lines = list(map(_shortened, waiting[: _MAX_NOTES - sum(is_written.values())]))
-    if (
-        ctx
-        and lines[1:]
-        and crowds_screen([*ctx.meta.get(_WRITTEN, ()), *(f"kubestow: note: {x}" for x in lines)])
-    ):
+    earlier = ctx.meta.get(_WRITTEN, ()) if ctx else ()
+    if lines[1:] and crowds_screen([*earlier, *(_PREFIX + _note_text(line) for line in lines)]):
         del lines[1:]
     if hidden := len(waiting) - len(lines):
         lines[-1] += f" (-v shows {hidden} more {'note' if hidden == 1 else 'notes'})"
     is_written.clear()
     for line in lines:
-        status(f"note: {line}")
+        status(_note_text(line))
 
 
 def _flush_without_answer(ctx: click.Context) -> None:
@@ -128,12 +128,21 @@ def _shortened(message: Note) -> str:
     return text if len(text) <= _MAX_NOTE_LENGTH else f"{text[:half]} ... {text[-half:]}"
 
 
+def _note_text(text: str) -> str:
+    """Return a note as `status` takes it. A terminal would break its words, so it is wrapped between them."""
+    width = shutil.get_terminal_size((0, 0)).columns if sys.stderr.isatty() else 0
+    if not width:
+        return f"note: {text}"
+    wrap = partial(textwrap.fill, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
+    return wrap(f"{_PREFIX}note: {text}", width).removeprefix(_PREFIX)
+
+
 def status(message: str) -> None:
     """Write a status line to stderr, unless --quiet was given."""
     if not is_quiet():
         print_stderr(message)
         if ctx := click.get_current_context(silent=True):
-            ctx.meta.setdefault(_WRITTEN, deque(maxlen=_MAX_NOTES)).append(f"kubestow: {message}")
+            ctx.meta.setdefault(_WRITTEN, deque(maxlen=_MAX_NOTES)).append(_PREFIX + message)
 
 
 def take_recent_lines() -> tuple[str, ...]:

@@ -15,9 +15,10 @@ from ...models.plan import ComparedPod, Comparison, Plan
 from ...models.tiers import is_built_in_cost
 from ..diagnosis.pending import is_shortage, next_command
 from ..terminal.entries import Indented
+from ..terminal.listings import Decisions
 from ..terminal.output import section
 from ..terminal.page import UnlessCrowded
-from ..terminal.summaries import Decisions, Summary
+from ..terminal.summaries import Summary
 from ..terminal.text import count
 from ..terminal.tiers import compared_tiers_section, value_cells
 from ..terminal.view import EVERYTHING, View

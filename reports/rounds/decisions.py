@@ -6,6 +6,7 @@ from typing import Final, TypeVar
 from ...models.pending import PendingCause
 from ...models.plan import (
     Binding,
+    BrokenGang,
     Eviction,
     Fallback,
     Nomination,
@@ -26,11 +27,11 @@ from ..terminal.workloads import by_workload, workload_of
 D = TypeVar("D", Binding, Nomination, Eviction, Fallback, ProtectedVictim, ReliantPod, Unschedulable)
 
 PROTECTIONS: Final[dict[Protection, str]] = {
-    "static": "static pod, which the kubelet restarts at once",
-    "daemonSet": "DaemonSet pod, which is recreated for the same node",
-    "notSafeToEvict": 'annotated safe-to-evict: "false"',
-    "doNotDisrupt": "annotated do-not-disrupt",
-    "noController": "no controller recreates it",
+    "static": "protected: static pod, which the kubelet restarts at once",
+    "daemonSet": "protected: DaemonSet pod, which returns to the same node",
+    "notSafeToEvict": 'protected by safe-to-evict: "false"',
+    "doNotDisrupt": "protected by do-not-disrupt",
+    "noController": "protected: no controller",
 }
 """The warning for each kind of protected victim."""
 
@@ -106,10 +107,15 @@ def protected_victims(plan: Plan, view: View) -> Listing:
     return _listing("Protected victims", shown, lambda each: PROTECTIONS[each.protection], pods)
 
 
+def gang_text(gang: BrokenGang) -> str:
+    """Say what remains of a broken gang."""
+    return f"{count(gang.members, 'pod')} left, minCount {gang.min_count}"
+
+
 def broken_gangs(plan: Plan, view: View) -> Listing:
     """List the running gangs that the evictions leave below their `minCount`."""
     items = [
-        Item(each.pod_group, f"keeps {each.members} of minCount {each.min_count}", is_loss=True)
+        Item(each.pod_group, gang_text(each), is_loss=True)
         for each in plan.broken_gangs
         if view.shows_namespace(each.pod_group)
     ]

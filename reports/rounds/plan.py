@@ -9,7 +9,7 @@ A `View` selects the pods that get rows, and adds the columns of wide tables.
 """
 
 from collections import defaultdict
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -18,17 +18,19 @@ from ...models.plan import Limits, Losses, Plan, Tier
 from ...models.tiers import SOFT_TIERS, kind_of, level_tier, tier_text
 from ..diagnosis.pending import next_command
 from ..terminal.evictions import evictions_section
+from ..terminal.listings import Decisions
 from ..terminal.output import section
 from ..terminal.page import UnlessCrowded
 from ..terminal.section import RowGroup
-from ..terminal.summaries import Decisions
 from ..terminal.text import count, listed, unchecked_remark, without_node_counts
 from ..terminal.view import EVERYTHING, View
 from . import decisions
 from .conditions import baseline_lines, greedy_label
 from .exposure import exposure_lines
 from .rights import rights_lines
-from .workload_tables import WorkloadTables
+
+if TYPE_CHECKING:
+    from ..terminal.summaries import Summary
 
 INADMISSIBLE: Final = (
     "It evicts as no plan may: needlessly, a pod that it has just bound, for a gang that it has started, "
@@ -62,7 +64,7 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
         listings.insert(0, decisions.protected_victims(plan, view))
     else:
         listings[:0] = [*decisions.placements(plan, view), decisions.evictions(plan, view)]
-    parts.append(Decisions([listings, [decisions.pending(plan, view)]], WorkloadTables(plan, view).all))
+    parts.append(Decisions([listings, [decisions.pending(plan, view)]], lambda: _summaries(plan, view)))
     if view.show_all:
         from ..terminal.tiers import is_trivial, tiers_section
 
@@ -71,6 +73,12 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
             *unscheduled_section(plan, view),
         ]
     return Group(*parts, *closing_lines(_next_step(plan, view), view))
+
+
+def _summaries(plan: Plan, view: View) -> "list[Summary]":
+    from .workload_tables import WorkloadTables
+
+    return WorkloadTables(plan, view).all()
 
 
 def _next_step(plan: Plan, view: View) -> str:
@@ -188,7 +196,7 @@ def warning_lines(plan: Plan, *, show_all: bool = True) -> list[str]:
         *baseline_lines(plan.other_systems),
         *(_trade_lines(plan, plan.losses) if plan.losses else []),
         *(
-            f"{line} Forbid them with --rights kube-scheduler."
+            f"{line} Forbid such evictions with --rights kube-scheduler."
             for line in rights_lines(plan, show_all=show_all)
         ),
         *without_violations_lines(plan),
@@ -204,6 +212,10 @@ def _trade_lines(plan: Plan, losses: Losses) -> list[str]:
     level, name = level_tier(losses.first_difference), tier_text(losses.first_difference)
     if level and level.kind == "scheduled":
         gain = f"schedules {count(losses.gain, 'more pod')} of priority {level.priority}"
+    elif level and level.kind != "weight":
+        harm = count(losses.gain, "fewer PDB violation" if level.victim is None else "fewer victim")
+        victims = "" if level.victim is None else f" of priority {level.victim}"
+        gain = f"{harm}{victims} to schedule the pods of priority {level.priority}"
     else:
         gain = f"better by {losses.gain} in {name}"
     return [f"Gain over kube-scheduler: {gain}.", f"Cost: {cost}."]

@@ -84,7 +84,7 @@ def _gain(comparison: Comparison, tier: ComparedTier, gained: Sequence[str] = ()
             if level.victim is None
             else f"evicts fewer pods of priority {level.victim}"
         )
-        return f"{harm} than greedy to schedule priority {level.priority}: {values}"
+        return f"{harm} than greedy to schedule the pods of priority {level.priority}: {values}"
     return f"beats greedy in {tier_text(tier.name)}: {values}"
 
 

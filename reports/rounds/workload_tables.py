@@ -9,7 +9,7 @@ from ..terminal.summaries import Rank, Row, Summary
 from ..terminal.text import count
 from ..terminal.view import View
 from ..terminal.workloads import workload_of
-from .decisions import PROTECTIONS, ranked_causes, rejection, shown_evictions
+from .decisions import PROTECTIONS, gang_text, ranked_causes, rejection, shown_evictions
 
 
 class WorkloadTables:
@@ -23,13 +23,13 @@ class WorkloadTables:
         return [self.victims(), self.workloads(), self.pending()]
 
     def victims(self, heading: str = "EVICT") -> Summary:
-        """Return the victims; first those that violate a PDB, are protected or break a gang."""
+        """Return the victims; first those that violate a PDB, break a gang or are protected."""
         evictions: dict[str, list[Eviction]] = defaultdict(list)
         for each in shown_evictions(self._plan, self._view):
             evictions[self._workload[each.pod]].append(each)
         protected = {each.pod: each.protection for each in self._plan.protected_victims}
         broken = {
-            self._group(each.pod_group): f"gang broken: {each.members} of minCount {each.min_count} left"
+            self._group(each.pod_group): f"gang broken: {gang_text(each)}"
             for each in self._plan.broken_gangs
             if self._view.shows_namespace(each.pod_group)
         }
@@ -37,15 +37,14 @@ class WorkloadTables:
         for name in dict.fromkeys([*evictions, *broken]):
             victims = evictions[name]
             pdbs = Counter(pdb for each in victims for pdb in each.violates)
+            kinds = {protected[each.pod] for each in victims if each.pod in protected}
             harm = {
                 "with a violated PDB": [
                     f"{n} {'violates' if n == 1 else 'violate'} PDB {self._short(pdb)}"
                     for pdb, n in pdbs.items()
                 ],
-                "protected": [
-                    *dict.fromkeys(PROTECTIONS[protected[e.pod]] for e in victims if e.pod in protected)
-                ],
                 "with a broken gang": [broken[name]] if name in broken else [],
+                "with protected pods": [PROTECTIONS[kind] for kind in PROTECTIONS if kind in kinds],
             }
             labels = [label for label, texts in harm.items() if texts]
             preemptors = self._names(each.preemptor for each in victims if each.preemptor)
@@ -56,8 +55,10 @@ class WorkloadTables:
                 preemptors or ("no pod (wasted)" if victims else ""),
                 "; ".join(text for texts in harm.values() for text in texts),
             )
-            row = Row(cells, Rank.HARM if labels else Rank.VICTIMS, labels)
-            rows.append(((row.rank, not pdbs, not harm["protected"], -len(victims)), row))
+            # Pods without a controller can be so many that they would displace all other decisions.
+            is_harm = pdbs or name in broken or kinds - {"noController"}
+            row = Row(cells, Rank.HARM if is_harm else Rank.VICTIMS, labels)
+            rows.append(((row.rank, not pdbs, name not in broken, not kinds, -len(victims)), row))
         return Summary(
             (heading, "PRIORITY", "PODS", "FOR", "HARM"), _ordered(rows), optional=("FOR", "PRIORITY")
         )
@@ -78,11 +79,10 @@ class WorkloadTables:
         domains = self._domains(pods)
         rows = []
         for name in dict.fromkeys([*pods, *domains]):
-            texts = [*_fallback_texts(fallbacks[name]), *domains[name]]
+            texts = [*_fallback_texts(fallbacks[name]), *domains[name].values()]
             rank = Rank.FALLBACK if fallbacks[name] else Rank.DOMAIN if texts else Rank.COUNTS
-            labels = ["with a fallback"] * bool(fallbacks[name]) + ["with a topology domain"] * bool(
-                domains[name]
-            )
+            labels = ["with a fallback"] if fallbacks[name] else []
+            labels += [f"kept in one {_key_name(key)}" for key in domains[name]]
             numbers = (counts[name, column] for column in range(3))
             cells = (self._short(name), self._priority(pods[name]), *numbers, "; ".join(texts))
             priority = max(self._priorities(pods[name]), default=0)
@@ -102,8 +102,8 @@ class WorkloadTables:
         rows = []
         for text, pods in causes.items():
             n_lost = sum(pod in scheduled for pod in pods)
-            remark = f"; greedy schedules {n_lost}" if n_lost else ""
-            rows.append(Row((self._names(pods), len(pods), text + remark), Rank.CAUSE))
+            remark = f"(greedy schedules {n_lost}) " if n_lost else ""
+            rows.append(Row((self._names(pods), len(pods), remark + text), Rank.CAUSE))
         return Summary((heading, "PODS", "CAUSE"), rows, "cause")
 
     def without_evictions(self, pods: Sequence[ReliantPod]) -> Summary:
@@ -117,16 +117,16 @@ class WorkloadTables:
         ]
         return Summary(("PREEMPTORS, WITH NO EVICTIONS", "SCHEDULED", "PENDING", ""), rows)
 
-    def _domains(self, pods: dict[str, list[str]]) -> dict[str, list[str]]:
-        """Describe each pod group's domains. A group whose members are unknown also gets their number."""
+    def _domains(self, pods: dict[str, list[str]]) -> dict[str, dict[str, str]]:
+        """Describe each pod group's domain by topology key, with its size if its members are unknown."""
         plan = self._plan
         places = [(each.pod_group, each.key, each.domain, each.scheduled) for each in plan.placements]
         places += [(p.composite_pod_group, p.key, p.domain, p.scheduled) for p in plan.composite_placements]
-        texts: dict[str, list[str]] = defaultdict(list)
+        texts: dict[str, dict[str, str]] = defaultdict(dict)
         for group, key, domain, n_pods in places:
             if self._view.shows_namespace(group):
                 subject = "placed" if (name := self._group(group)) in pods else count(n_pods, "pod")
-                texts[name].append(f"{subject} in {_key_name(key)} {domain}")
+                texts[name][key] = f"{subject} in {_key_name(key)} {domain}"
         return texts
 
     @cached_property
@@ -157,7 +157,9 @@ class WorkloadTables:
 
     @cached_property
     def _shared_namespace(self) -> str:
-        """The prefix of all names, if they have one namespace."""
+        """The prefix to omit: the view's namespace, or that of all pods."""
+        if self._view.namespace is not None:
+            return f"{self._view.namespace}/"
         pods = [*self._workload, *(each.pod for each in (self._greedy.evictions if self._greedy else ()))]
         namespaces = {pod.partition("/")[0] for pod in pods}
         return f"{namespaces.pop()}/" if len(namespaces) == 1 else ""

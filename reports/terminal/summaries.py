@@ -5,25 +5,25 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from enum import IntEnum
-from functools import cached_property, partial
-from itertools import chain
+from functools import partial
 from typing import Final, NamedTuple
 
 from rich.cells import cell_len
-from rich.console import Console, ConsoleOptions, RenderResult
 from rich.text import Text
 
 from ...models.lazy_dataclass import dataclass
-from .listings import Listing
 from .page import Page
 from .rows import wrapped, wraps_rows
 from .text import count
 
 _GAP: Final = "  "
+_ELLIPSIS: Final = " ..."
 _MIN_TEXT_WIDTH: Final = 30
 """The least width to which the last column is wrapped."""
 _AMPLE_LINES: Final = 16
-"""With fewer lines, no blank ones separate the tables."""
+"""With fewer lines, the blank ones between tables give way to harm, fallbacks and domains."""
+_MAX_CAUSE_LINES: Final = 3
+"""On a crowded page, a longer cause is truncated to two lines."""
 
 
 class Rank(IntEnum):
@@ -76,7 +76,7 @@ class Summary:
             list(self.headings),
             *([str(cell or "-") if cell != "" else "" for cell in r.cells] for r in rows),
         ]
-        styles = ["bold", *("red" if row.rank == Rank.HARM else "" for row in rows)]
+        ranks = [None, *(row.rank for row in rows)]
         *widths, text_width = (max(map(cell_len, column)) for column in zip(*cells, strict=True))
         columns = [k for k in range(len(widths)) if any(row[k] not in ("", "-") for row in cells[1:])]
         numeric = [k for k in columns if isinstance(rows[0].cells[k], int) or self.headings[k] == "PRIORITY"]
@@ -93,13 +93,24 @@ class Summary:
             if is_tight(text_width if page.is_crowded else _MIN_TEXT_WIDTH):
                 columns = [k for k in columns if self.headings[k] != heading]
         lines: list[Text] = []
-        for row, style in list(zip(cells, styles, strict=True))[not page.layout.headers :]:
-            line = Text(style=style)
+        for row, rank in list(zip(cells, ranks, strict=True))[not page.layout.headers :]:
+            line = Text(style="bold" if rank is None else "red" if rank == Rank.HARM else "")
             for k in columns:
                 padding = " " * (widths[k] - cell_len(row[k]))
                 line.append((padding + row[k] if k in numeric else row[k] + padding) + _GAP)
-            lines += wrapped(page, line.append(row[-1]), len(_GAP) if is_tight() else indent())
+            parts = list(wrapped(page, line.append(row[-1]), len(_GAP) if is_tight() else indent()))
+            lines += _truncated(parts, page.width) if page.is_crowded and rank == Rank.CAUSE else parts
         return lines
+
+
+def _truncated(lines: list[Text], width: int) -> list[Text]:
+    """Keep two lines of a long row, and mark the omission after a whole word."""
+    if len(lines) <= _MAX_CAUSE_LINES:
+        return lines
+    first, last, *_ = lines
+    if len(last) + len(_ELLIPSIS) > width:
+        last = last[: last.plain.rfind(" ", 0, width - len(_ELLIPSIS) + 1)]
+    return [first, last + _ELLIPSIS]
 
 
 def _total(rows: Sequence[Row], noun: str) -> Row:
@@ -110,82 +121,59 @@ def _total(rows: Sequence[Row], noun: str) -> Row:
     return Row((count(len(rows), noun), *sums, text), rows[0].rank)
 
 
-@dataclass(frozen=True)
-class Decisions:
-    """Groups of lists if all their pods fit on the page, and otherwise the tables that `summaries` returns.
+def fitted_lines(
+    page: Page, tables: Sequence[Summary], max_lines: int, joined: Callable[..., list[Text]]
+) -> list[Text]:
+    """Return as many rows of some tables as fit, and set `page.is_cut` if a decision or cause is omitted.
 
-    `heading` introduces the first group, or the tables.
+    `joined` turns the tables' lines into the report's, and takes `is_dense` to omit blank lines.
     """
+    for is_dense in (False, True):
+        lines, cut_ranks = _fill(page, tables, max_lines, partial(joined, is_dense=is_dense))
+        is_essential_cut = any(rank < Rank.CAUSE and rank != Rank.VICTIMS for rank in cut_ranks)
+        if max_lines >= _AMPLE_LINES or (len(lines) <= max_lines and not is_essential_cut):
+            break
+    page.is_cut = any(rank < Rank.COUNTS for rank in cut_ranks)
+    return lines
 
-    groups: Sequence[Sequence[Listing]]
-    summaries: Callable[[], Sequence[Summary]]
-    heading: str = ""
 
-    def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
-        """Render the most detailed form for which the page has spare lines."""
-        page = Page.of(target)
-        if page.spare_lines is None:  # the rest of the report is being measured
-            page.is_cut = True
-            return
-        page.is_cut = False
-        lines = self._lists(page, page.spare_lines)
-        for line in self._tables(page, page.spare_lines) if lines is None else lines:
-            yield Text.assemble(line, no_wrap=True, overflow="ignore")
-
-    def _lists(self, page: Page, max_lines: int) -> list[Text] | None:
-        max_rows = None if page.layout.show_all else max_lines + 1
-        for details, minor_rows in ((True, True), (False, True), (False, False)):
-            lines_of = partial(
-                Listing.lines, page=page, max_rows=max_rows, details=details, minor_rows=minor_rows
-            )
-            lines = self._joined([[*chain.from_iterable(map(lines_of, group))] for group in self.groups])
-            if page.layout.show_all or len(lines) <= max_lines:
-                return lines
-        return None
-
-    def _tables(self, page: Page, max_lines: int) -> list[Text]:
-        tables, is_dense = self._summaries, max_lines < _AMPLE_LINES
-        shown: list[set[int]] = [set() for _ in tables]
-        blocks = [table.lines(page, ()) for table in tables]
-        lines = self._joined(blocks, is_dense=is_dense)
-        full: set[Rank] = set()
-        for _, rank, k, row in sorted(_turns(tables, max_lines)):
-            if rank in full or (page.is_cut and rank >= Rank.COUNTS):
-                continue
-            grown = [*blocks[:k], tables[k].lines(page, {*shown[k], row}), *blocks[k + 1 :]]
-            longer = self._joined(grown, is_dense=is_dense)
-            if len(longer) <= max(max_lines, len(lines)) or (rank == Rank.HARM and not shown[k]):
-                blocks, lines = grown, longer
-                shown[k].add(row)
-            else:
-                full.add(rank)
-                page.is_cut |= rank < Rank.COUNTS
-        return lines
-
-    @cached_property
-    def _summaries(self) -> Sequence[Summary]:
-        return self.summaries()
-
-    def _joined(self, blocks: Sequence[Sequence[Text]], *, is_dense: bool = False) -> list[Text]:
-        """Put the heading above some blocks, and a blank line before each unless space is short."""
-        lines: list[Text] = []
-        for block in filter(None, blocks):
-            lines += [] if is_dense else [Text("")]
-            lines += [Text(f"{self.heading}:", "underline")] if self.heading and not any(lines) else []
-            lines += block
-        return lines
+def _fill(
+    page: Page, tables: Sequence[Summary], max_lines: int, joined: Callable[[list[list[Text]]], list[Text]]
+) -> tuple[list[Text], set[Rank]]:
+    """Add rows in their turn while they fit. Return the lines, and the ranks that lose a row."""
+    shown: list[set[int]] = [set() for _ in tables]
+    blocks = [table.lines(page, ()) for table in tables]
+    lines = joined(blocks)
+    cut_ranks: set[Rank] = set()
+    for _, rank, k, row in sorted(_turns(tables, max_lines)):
+        if rank in cut_ranks or (rank >= Rank.COUNTS and min(cut_ranks, default=rank) < rank):
+            continue
+        grown = [*blocks[:k], tables[k].lines(page, {*shown[k], row}), *blocks[k + 1 :]]
+        longer = joined(grown)
+        if len(longer) <= max(max_lines, len(lines)) or (rank == Rank.HARM and not shown[k]):
+            blocks, lines = grown, longer
+            shown[k].add(row)
+        else:
+            cut_ranks.add(rank)
+    return lines, cut_ranks
 
 
 def _turns(tables: Sequence[Summary], max_lines: int) -> Iterator[tuple[float, Rank, int, int]]:
     """Yield when each row gets its line, its rank, and the indices of its table and itself.
 
-    Each kind of decision gets one row, then harm gets all its rows, and then the others take turns.
+    Harm, fallbacks, domains and causes get one row each, and then harm gets all its rows. Victims, fallbacks
+    and domains take turns, and the other ranks follow in their order.
     """
     for k, table in enumerate(tables):
         n_earlier: Counter[Rank] = Counter()
         for index, (_, rank, _) in enumerate(table.rows):
-            turn = min(n_earlier[rank], 1) if rank == Rank.HARM else n_earlier[rank]
-            turn += n_earlier[Rank.HARM] if rank == Rank.VICTIMS else 0  # harm is done to victims too
+            turn: float = n_earlier[rank]
+            if rank == Rank.HARM:
+                turn = min(turn, 1)
+            elif rank == Rank.VICTIMS:
+                turn += n_earlier[Rank.HARM]  # the rows of harm name victims too
+            elif rank > Rank.CAUSE or (rank == Rank.CAUSE and turn):
+                turn = math.inf
             if n_earlier[rank] <= max_lines:
-                yield turn if rank < Rank.COUNTS else math.inf, rank, k, index
+                yield turn, rank, k, index
             n_earlier[rank] += 1
