@@ -27,7 +27,7 @@ def compare(cluster, work_limit=5):
 def test_reported_setting_gives_its_values_as_a_configuration():
     compared = ks.compare(fragmented(1), work_limit=5)
     assert (
-        "A setting does as well in every objective: NodeResourcesFit's scoringStrategy MostAllocated."
+        "NodeResourcesFit's scoringStrategy MostAllocated, it equals the optimal plan in every objective."
         in " ".join(str(compared).split())
     )
     run = compared.to_dict()["greedyVariants"]["runs"][0]
@@ -43,27 +43,25 @@ def test_gap_from_a_tie_between_nodes_is_luck():
     nodes = [ks.node(name, cpu="1").label(name=name) for name in "abcd"]
     pods = ks.pod("any").req(cpu="1").priority(1), ks.pod("pinned").req(cpu="1").select(name="a")
     [line] = variant_lines(compare(ks.cluster(nodes, *pods)))
-    assert line.startswith("By chance it does as well")
-    assert line.endswith("3 runs with other ties between nodes.")
+    assert "of 3 runs with other choices among equally good nodes, it equals the optimal plan" in line
 
 
 def test_gap_from_the_order_of_arrival_is_luck():
     pods = ks.pod("large").req(cpu="4"), ks.pod("small").req(cpu="1").times(4)
     [line] = variant_lines(compare(ks.cluster(ks.node("a", cpu="4"), *pods)))
-    assert line.startswith("By chance it does as well")
-    assert line.endswith("another order within a priority.")
+    assert "of 3 runs with the pods in another order, it equals the optimal plan" in line
 
 
 def test_gap_that_no_run_closes_is_reported():
     lines = variant_lines(compare("budget-hits-the-wrong-pod"))
-    assert lines == ["No better in 7 runs with other scoring, ties or order."]
+    assert lines == ["In 7 runs with other scoring, tie-breaks or pod order, it does no better."]
 
 
 @pytest.mark.parametrize(
     "placed, expected",
     [
-        ((4, 1), "Still behind in 1 run with other ties: at best 1 against 2"),
-        ((3, 2), "No better"),
+        ((4, 1), "it stays behind: at best 1 against the optimal plan's 2"),
+        ((3, 2), "no better"),
         (None, "No time was left to try"),
     ],
 )

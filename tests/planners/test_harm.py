@@ -83,15 +83,19 @@ def test_fewer_running_pods_and_gpus_than_under_greedy_are_reported_with_the_dec
         pod("member").req(cpu="4").priority(10).member("train"),
     )
     result = COMMANDS[command](snapshot)
-    expected = "(example.com/gpu: 0 against 4), for its gain in scheduled pods of priority 10: 1 against 0"
-    assert expected in notes_of(result)
+    gain = "in order to do better in scheduled pods of priority 10 (1 against 0)"
+    assert f"(example.com/gpu: 0 against 4), {gain}" in notes_of(result)
     option = "(forbid with --max-evictions 0)"
-    assert f"Worse than greedy: 4 more evictions {option}; 3 fewer running pods {option}." in text_of(result)
-    assert "Worse" not in text_of(COMMANDS[command](replace(snapshot, limits=EvictionLimits(evictions=0))))
+    subject = {
+        "solve": "Gain over kube-scheduler: schedules 1 more pod of priority 10. Cost",
+        "compare": "Cost, compared with greedy",
+    }[command]
+    assert f"{subject}: 4 more evictions {option}; 3 fewer running pods {option}." in text_of(result)
+    assert "Cost" not in text_of(COMMANDS[command](replace(snapshot, limits=EvictionLimits(evictions=0))))
 
 
 @pytest.mark.parametrize("command", ["solve", "compare"])
-def test_fewer_running_pods_that_no_option_forbids_are_called_intended(command):
+def test_fewer_running_pods_that_no_option_forbids_have_their_reason(command):
     snapshot = cluster(
         node("a", cpu="4"),
         node("b", cpu="3", memory="1Gi"),
@@ -99,7 +103,7 @@ def test_fewer_running_pods_that_no_option_forbids_are_called_intended(command):
         pod("second").req(cpu="4").priority(10),
         *(pod(f"small-{k}").req(cpu="1") for k in range(3)),
     )
-    assert "2 fewer running pods (intended: higher priorities win)" in text_of(COMMANDS[command](snapshot))
+    assert "2 fewer running pods (to schedule more important pods)" in text_of(COMMANDS[command](snapshot))
 
 
 @pytest.mark.parametrize("command", ["solve", "compare"])
@@ -113,7 +117,7 @@ def test_gang_that_greedy_keeps_is_a_loss_in_the_verdict_with_its_option(command
     )
     text = text_of(COMMANDS[command](snapshot))
     assert "; 1 more broken gang (protect with --never-evict)." in text
-    assert "Break (1 running gang) default/train keeps 1 of minCount 2" in text
+    assert "Break (1 running gang) default/train 1 pod left, minCount 2" in text
     limits = EvictionLimits(never=(PodSelector("app=train"),))
     assert "gang" not in text_of(COMMANDS[command](replace(snapshot, limits=limits)))
 
@@ -125,7 +129,7 @@ def test_note_on_a_broken_gang_does_not_repeat_the_report(command, options, has_
     file.write_text(manifest(BROKEN_GANG))
     result = run(f"kubestow {command} {file} --work-limit 1 {options}")
     assert ("below their minCount" in result.stderr) == has_note
-    assert has_note or "default/train   keeps 1 of minCount 2" in result.stdout
+    assert has_note or "default/train   1 pod left, minCount 2" in result.stdout
 
 
 def test_gang_that_greedy_breaks_too_is_counted_but_is_no_loss():

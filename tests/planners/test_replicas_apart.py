@@ -249,7 +249,7 @@ def test_compare_counts_exposed_workloads_and_warns_if_the_optimum_has_more():
     comparison = ks.compare(cluster(*nodes, replica("web").created(9).times(2), large), workers=1).comparison
     assert (comparison.optimal.exposure.counts, comparison.greedy.exposure.counts) == ((1, 1), (0, 0))
     text = " ".join(rendered(comparison_report(comparison, View(show_all=True))).split())
-    assert "Worse than greedy: the loss of one node takes down 1 workload, against 0" in text
+    assert "Cost, compared with greedy: the loss of one node takes down 1 workload, against 0" in text
     assert "one zone 1 0" in text
 
 

@@ -106,7 +106,7 @@ def test_compare_and_explain_name_the_right_as_the_cause():
     compared = ks.compare(snapshot, work_limit=1)
     text = " ".join(rendered(comparison_report(compared.comparison)).split())
     assert "Under kube-scheduler's preemption rules, no better plan than greedy's was found" in text
-    assert "1 pod needs extra preemptions" in text
+    assert "1 pod relies on evictions that kube-scheduler would not make" in text
     assert "kube-scheduler's order" not in text
     cause = "can fit by a preemption, but kube-scheduler does not preempt to free a device"
     assert cause in text

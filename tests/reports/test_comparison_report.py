@@ -85,7 +85,7 @@ Greedy leaves pending (2 pods)
   shop/web-1
   shop/web-2
 
---all shows every pod, and each objective with its bound.
+--all lists every pod with its node, and each objective with its bound.
 """
 
 
@@ -103,9 +103,9 @@ def test_comparison_report_matches_expected_text():
     "first, sentence",
     [
         (tier("violations[priority=7]", 0, 2, "min"),
-         "needs fewer PDB violations for priority 7 than greedy: 0 against 2."),
+         "causes fewer PDB violations than greedy to schedule the pods of priority 7: 0 against 2."),
         (tier("evicted[priority=7,victim=-5]", 1, 3, "min"),
-         "needs fewer evictions of priority -5 to place priority 7 than greedy: 1 against 3."),
+         "evicts fewer pods of priority -5 than greedy to schedule the pods of priority 7: 1 against 3."),
         (tier("scheduled[priority=7]", 5, 4), "schedules 1 more pod of priority 7 than greedy."),
         (tier("fallback", 0, 2, "min"), "beats greedy in skew beyond maxSkew: 0 against 2."),
         (tier("firstAvailable", 1, 4, "min"), "beats greedy in skipped firstAvailable choices: 1 against 4."),
@@ -133,7 +133,7 @@ def test_equal_and_not_proven_claims_nothing():
 
 def test_inadmissible_greedy_outcome_is_reported():
     text = report(comparison(greedy={"admissible": False}))
-    assert "It preempts in a way that other plans may not" in text
+    assert "It makes needless or invalid evictions" in text
     assert "Greedy is optimal here" not in text
 
 

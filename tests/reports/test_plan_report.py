@@ -59,7 +59,7 @@ Leave pending (2 pods)
   shop/d   rejected by NodeResourcesFit
   shop/e   rejected by NodeResourcesFit
 
---all shows every pod, and each objective with its bound.
+--all lists every pod with its node, and each objective with its bound.
 next: `kubestow compare` sets the optimal plan beside kube-scheduler's
 """
 
@@ -163,6 +163,5 @@ def test_rights_that_were_not_counted_are_in_the_verdict():
 def test_placements_on_many_nodes_are_grouped_by_workload():
     bindings = [{"pod": f"shop/web-{i}", "node": f"n{i:03}"} for i in range(300)]
     text = report(bindings=bindings, nominations=[])
-    assert "shop/web-* (300)   on n000, n001 and 298 more" in text
-    assert "Bind now (300 pods)" in text
+    assert ["web-*", "300", "-"] in map(str.split, text.splitlines())
     assert "n040" not in text
