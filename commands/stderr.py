@@ -19,7 +19,7 @@ from .help import shared_option
 from .options import options
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from ..api.observer import Observer
     from ..models.plan import Plan
@@ -102,7 +102,7 @@ def flush_notes(crowds_screen: Callable[[Sequence[str]], bool] = lambda _: False
     waiting = sorted((each for each in is_written if not is_written[each]), key=lambda n: n.rank)
     lines = list(map(_shortened, waiting[: _MAX_NOTES - sum(is_written.values())]))
     earlier = ctx.meta.get(_WRITTEN, ()) if ctx else ()
-    if lines[1:] and crowds_screen([*earlier, *(_PREFIX + _note_text(line) for line in lines)]):
+    if lines[1:] and crowds_screen(_screen_lines([*earlier, *map(_note_text, lines)])):
         del lines[1:]
     if hidden := len(waiting) - len(lines):
         lines[-1] += f" (-v shows {hidden} more {'note' if hidden == 1 else 'notes'})"
@@ -142,13 +142,17 @@ def status(message: str) -> None:
     if not is_quiet():
         print_stderr(message)
         if ctx := click.get_current_context(silent=True):
-            ctx.meta.setdefault(_WRITTEN, deque(maxlen=_MAX_NOTES)).append(_PREFIX + message)
+            ctx.meta.setdefault(_WRITTEN, deque(maxlen=_MAX_NOTES)).append(message)
 
 
 def take_recent_lines() -> tuple[str, ...]:
     """Return the last status lines since the previous call; they share the screen with the next report."""
     ctx = click.get_current_context(silent=True)
-    return tuple(ctx.meta.pop(_WRITTEN, ())) if ctx and not is_verbose() else ()
+    return _screen_lines(ctx.meta.pop(_WRITTEN, ())) if ctx and not is_verbose() else ()
+
+
+def _screen_lines(statuses: Iterable[str]) -> tuple[str, ...]:
+    return tuple(line for each in statuses for line in (_PREFIX + each).splitlines())
 
 
 def log_solved(plan: Plan) -> None:

@@ -4,6 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 
+from ...framework.index.group_names import group_name
 from ...models.plan import Eviction, Fallback, Plan, ReliantPod
 from ..terminal.summaries import Rank, Row, Summary
 from ..terminal.text import count
@@ -68,8 +69,13 @@ class WorkloadTables:
         plan, view = self._plan, self._view
         pods: dict[str, list[str]] = defaultdict(list)
         counts: Counter[tuple[str, int]] = Counter()
-        for column, decisions in enumerate((plan.bindings, plan.nominations, plan.unschedulable)):
-            for pod in view.shown(each.pod for each in decisions):
+        by_column = (
+            [each.pod for each in plan.bindings],
+            [each.pod for each in plan.nominations],
+            [each.pod for each in plan.unschedulable],
+        )
+        for column, keys in enumerate(by_column):
+            for pod in view.shown(keys):
                 pods[self._workload[pod]].append(pod)
                 counts[self._workload[pod], column] += 1
         fallbacks: dict[str, list[Fallback]] = defaultdict(list)
@@ -84,7 +90,12 @@ class WorkloadTables:
             labels = ["with a fallback"] if fallbacks[name] else []
             labels += [f"kept in one {_key_name(key)}" for key in domains[name]]
             numbers = (counts[name, column] for column in range(3))
-            cells = (self._short(name), self._priority(pods[name]), *numbers, "; ".join(texts))
+            cells: list[str | int] = [
+                self._short(name),
+                self._priority(pods[name]),
+                *numbers,
+                "; ".join(texts),
+            ]
             priority = max(self._priorities(pods[name]), default=0)
             rows.append(((rank, -priority, -len(pods[name])), Row(cells, rank, labels)))
         headings = ("WORKLOAD", "PRIORITY", "BIND", "NOMINATE", "PENDING", "DECISION")
@@ -144,8 +155,8 @@ class WorkloadTables:
         }
 
     def _group_of(self, key: str) -> str | None:
-        group = pod.spec.scheduling_group if (pod := self._view.pods.get(key)) else None
-        return f"{key.partition('/')[0]}/{group.pod_group_name}" if group and group.pod_group_name else None
+        group = group_name(pod) if (pod := self._view.pods.get(key)) else None
+        return group.key if group else None
 
     @cached_property
     def _row_names(self) -> set[str]:

@@ -93,8 +93,7 @@ def _spare_lines(target: Page, widths: Sequence[int]) -> int:
     height = max(SCREEN_LINES, target.height if target.file.isatty() else 0)
     used = len(widths)
     if wraps_rows(target):
-        note_widths = [len(line) for note in target.layout.notes for line in note.split("\n")]
-        used = sum(ceil(width / target.width) or 1 for width in (*widths, *note_widths))
+        used = sum(ceil(width / target.width) or 1 for width in (*widths, *map(len, target.layout.notes)))
     return max(height - used - 2, 0)
 
 

@@ -146,6 +146,17 @@ def test_selected_namespace_is_omitted_and_others_are_kept():
     assert "weba" not in text
 
 
+@pytest.mark.parametrize(
+    "member, name", [(pod("x").member("job"), "job"), (pod("x").replica("job", "workers"), "job/workers")]
+)
+def test_members_of_a_pod_group_share_the_row_of_its_domain(member, name):
+    pods = {f"ml/train-{k}": member.priority(7).build() for k in range(4)}
+    placement = {"podGroup": f"default/{name}", "key": "rack", "domain": "r-3", "scheduled": 4}
+    text = words(screen(plan_report(plan(placements=[placement]), View(pods=pods))))
+    assert f"default/{name} 7 4 - placed in rack r-3" in text
+    assert "train-*" not in text
+
+
 def test_all_lists_every_pod_with_its_node():
     large = plan(4)
     text = words(screen(plan_report(large, View(show_all=True)), show_all=True))
