@@ -1,28 +1,30 @@
 """Simulate the Cluster Autoscaler, which adds nodes for unschedulable pods and removes empty ones.
 
 Every scan considers the pods whose PodScheduled is False, except those that fit once the ordered nodes
-arrive. Each node group is then simulated, filling new nodes one after another, and one group that helps is
+arrive. The `estimator` then fills new nodes of each group, and one group that helps is
 scaled up. The pods of that order get NodeProvisioningInProgress=True; pods that no group helps get False.
 
 After a scan without effect, the next ones are skipped until the cluster changes, a backoff ends, or a node
 has been empty for long enough.
 
-Estimates use a *trial* cluster and state: copies of the scheduler's, extended by nodes that do not exist yet.
-Pods are given by their index there. Times are in nanoseconds.
+Pods are tried in a *trial* cluster and state: copies of the scheduler's, extended by nodes that do not
+exist yet. They are given by their index there. Times are in nanoseconds.
 
 Sources: KEP-3990; kubernetes/autoscaler cluster-autoscaler core/scaleup/orchestrator, expander.
 """
 
 import random
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import count, islice
 
 import numpy as np
 
-from ..framework.definitions.resources import CPU, MEMORY
-from ..framework.index.cluster import Cluster
+from ..framework.cycle.runtime import framework_for
+from ..framework.definitions.arrays import Ints
+from ..framework.dra.extended import device_backed_resources
+from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.state.state import State
 from ..instances.node_pods import NewNodePodFactory
 from ..models.inputs.scenario import Autoscaler as Settings
@@ -38,6 +40,8 @@ from ..models.lifecycle.owners import with_metadata, with_spec
 from ..models.lifecycle.pod_factory import daemons_on
 from ..outcomes.packing import first_by_name, pack
 from .agenda import EARLY
+from .estimator.binpacking import BinpackingEstimator, ExpansionOption, PendingPods
+from .estimator.tally import TALLIED_FILTERS
 from .live_cluster import LiveCluster, LiveState
 from .randomness import derived_seed
 from .world import World
@@ -86,9 +90,12 @@ class _NodeGroupState:
     def _free_numbers(self) -> Iterator[int]:
         return (k for k in count(self.next_number) if not self.has_node(f"{self.settings.name}-{k}"))
 
-    def future_node(self, position: int) -> Node:
-        """Return a node that `create_nodes` would create, without using up its name; 0 is the next one."""
-        return self._node(next(islice(self._free_numbers(), position, None)))
+    def may_add(self, n_nodes: int) -> bool:
+        return self.size + n_nodes <= self.settings.max_size
+
+    def future_nodes(self, n_nodes: int) -> list[Node]:
+        """Return the nodes that `create_nodes` would create, without using up their names."""
+        return [self._node(number) for number in islice(self._free_numbers(), n_nodes)]
 
     def create_nodes(self, n_nodes: int) -> list[Node]:
         """Return new nodes, named after the group and numbered, skipping names that the cluster has."""
@@ -102,20 +109,6 @@ class _NodeGroupState:
         node = self.factory.create(name)
         labels = {**node.metadata.labels, GROUP_LABEL: self.settings.name}
         return with_metadata(node, labels=labels)
-
-
-@dataclass(frozen=True, slots=True)
-class _ScaleUpOption:
-    """A node group's scale-up option: the number of new nodes, their pods, and the unused capacity."""
-
-    group: _NodeGroupState
-    nodes: int
-    pods: tuple[int, ...]
-    waste: float
-
-    @property
-    def price(self) -> float:
-        return self.nodes * self.group.settings.price
 
 
 class Autoscaler:
@@ -222,8 +215,8 @@ class Autoscaler:
             ordered = tuple(node for group in self._groups.values() for node in group.ordered.values())
             trial_cluster, trial_state = self._extended(cluster, state, ordered)
             pods = [world.index.index_of(pod.key) for pod in pending]
-            left_over = first_fit(trial_cluster, trial_state, pods, range(trial_cluster.n_nodes))
-            return trial_cluster, trial_state, left_over
+            placed = _first_fit(trial_state, pods)
+            return trial_cluster, trial_state, [i for i in pods if i not in placed]
 
         trial_cluster, trial_state, unplaced = place_with_ordered_nodes()
         if not unplaced:
@@ -231,18 +224,10 @@ class Autoscaler:
         helped: set[int] = set()
         remaining = unplaced
         # Order from one node group at a time, until every pod fits or no group helps.
-        while remaining:
-            options = [
-                option
-                for group in self._groups.values()
-                if world.clock.now >= group.backoff_end and group.size < group.settings.max_size
-                if (option := self._estimate(group, trial_cluster, trial_state, remaining)) is not None
-            ]
-            if not options:
-                break
-            chosen = self._choose(options)
-            self._order(chosen)
-            helped.update(chosen.pods)
+        while remaining and (options := list(self._options(trial_cluster, trial_state, remaining))):
+            group, option = self._choose(options)
+            self._order(group, option)
+            helped.update(option.pods)
             trial_cluster, trial_state, left_over = place_with_ordered_nodes()
             remaining = [i for i in left_over if i not in helped]
         # The condition tells the scheduler whether a node is coming (KEP-3990).
@@ -252,44 +237,38 @@ class Autoscaler:
                 condition = Condition(type=IN_PROGRESS, status="True" if i in helped else "False")
                 world.edit(pod, conditions=[condition])
 
-    def _estimate(
-        self, group: _NodeGroupState, cluster: LiveCluster, state: LiveState, pods: Sequence[int]
-    ) -> _ScaleUpOption | None:
-        """Fill new nodes of a group one after another while each takes a pod; None if no pod fits."""
-        remaining = list(pods)
-        added: tuple[Node, ...] = ()
-        placed_pods: list[int] = []
-        trial_cluster, trial_state = cluster, state
-        while remaining and group.size + len(added) < group.settings.max_size:
-            added = (*added, group.future_node(len(added)))
-            trial_cluster, trial_state = self._extended(trial_cluster, trial_state, added[-1:])
-            unplaced = first_fit(trial_cluster, trial_state, remaining, [trial_cluster.n_nodes - 1])
-            if len(unplaced) == len(remaining):
-                added = added[:-1]
-                break
-            still_unplaced = set(unplaced)
-            placed_pods += [i for i in remaining if i not in still_unplaced]
-            remaining = unplaced
-        if not placed_pods:
-            return None
-        return _ScaleUpOption(
-            group, len(added), tuple(placed_pods), waste(trial_cluster, trial_state, {n.name for n in added})
-        )
+    def _options(
+        self, cluster: LiveCluster, state: LiveState, pods: Sequence[int]
+    ) -> Iterator[tuple[_NodeGroupState, ExpansionOption]]:
+        """Yield each node group that may grow and that helps some of the pods, with its estimate."""
+        now = self._world.clock.now
+        groups = [g for g in self._groups.values() if now >= g.backoff_end and g.may_add(1)]
+        if not groups:
+            return
+        _, with_templates = self._extended(cluster, state, [group.future_nodes(1)[0] for group in groups])
+        templates = cluster.n_nodes + np.arange(len(groups))
+        pending = _pending_pods(with_templates, pods, templates)
+        estimator = BinpackingEstimator(with_templates, pending, np.arange(cluster.n_nodes), templates)
+        for group, template in zip(groups, templates.tolist(), strict=True):
+            if (option := estimator.expansion_option(template, group.may_add)) is None:
+                continue
+            # The estimate does not know that pods compete for devices, for volumes or under users' filters.
+            _, with_new_nodes = self._extended(cluster, state, group.future_nodes(option.nodes))
+            if placed := _first_fit(with_new_nodes, option.pods, first=cluster.n_nodes):
+                confirmed = {i: (template, n - cluster.n_nodes) for i, n in placed.items()}
+                yield group, option._replace(nodes=len(set(placed.values())), pods=confirmed)
 
-    def _choose(self, options: list[_ScaleUpOption]) -> _ScaleUpOption:
+    def _choose(
+        self, options: list[tuple[_NodeGroupState, ExpansionOption]]
+    ) -> tuple[_NodeGroupState, ExpansionOption]:
         """Return the option that the expander prefers: a random one, the cheapest, or the least wasteful."""
-        if self._settings.expander == "random":
+        if (expander := self._settings.expander) == "random":
             return self._random.choice(options)
-
-        def preference(option: _ScaleUpOption) -> tuple[float, float, str]:
-            price_per_pod = option.price / len(option.pods)
-            cost = price_per_pod if self._settings.expander == "price" else option.waste
-            return (cost, -len(option.pods), option.group.settings.name)
-
-        return min(options, key=preference)
+        ranks = [option.rank(expander, g.settings.price, g.settings.name) for g, option in options]
+        return options[ranks.index(min(ranks))]
 
     def _extended(
-        self, cluster: LiveCluster, state: LiveState, nodes: tuple[Node, ...]
+        self, cluster: LiveCluster, state: LiveState, nodes: Sequence[Node]
     ) -> tuple[LiveCluster, LiveState]:
         """Return the cluster and the state with more nodes, independent of the given ones.
 
@@ -315,9 +294,9 @@ class Autoscaler:
 
     # -- the cloud ------------------------------------------------------------
 
-    def _order(self, option: _ScaleUpOption) -> None:
+    def _order(self, group: _NodeGroupState, option: ExpansionOption) -> None:
         """Order an option's nodes. They join after the provisioning time, unless the group is sold out."""
-        world, group = self._world, option.group
+        world = self._world
         self._schedule_scan()
         nodes = group.create_nodes(option.nodes)
         group.ordered.update((node.name, node) for node in nodes)
@@ -376,22 +355,26 @@ class Autoscaler:
                     world.change(node, None)
 
 
-# -- estimating new nodes, as in estimator/binpacking_estimator.go and expander/waste --
+def _first_fit(state: State, pods: Iterable[int], first: int = 0) -> dict[int, int]:
+    """Place pods by the filters on the nodes from index `first` on; return the node of each that fits."""
+    within = np.arange(state.cluster.n_nodes) >= first
+    return {pod: node for pod, node in pack(state, pods, first_by_name, within, groups=False) if node >= 0}
 
 
-def first_fit(cluster: Cluster, state: State, pods: Sequence[int], nodes: Sequence[int]) -> list[int]:
-    """Place pods first-fit on the given nodes; return the pods that fit on none."""
-    eligible = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    eligible[list(nodes)] = True
-    return [pod for pod, node in pack(state, pods, first_by_name, eligible, groups=False) if node < 0]
-
-
-def waste(cluster: Cluster, state: State, names: set[str]) -> float:
-    """Return the unrequested shares of the named nodes' CPU and memory, added up."""
-    new = [n for n, name in enumerate(cluster.node_names) if name in names]
-    shares = []
-    for row in (CPU, MEMORY):
-        capacity = float(cluster.allocatable[row, new].sum())
-        if capacity:
-            shares.append(1 - float(state.requested[row, new].sum()) / capacity)
-    return sum(shares)
+def _pending_pods(state: State, pods: Sequence[int], templates: Ints) -> PendingPods:
+    """Describe pods for the estimator, whose dimensions are the resources and the pod slots."""
+    cluster = state.cluster
+    by_class: dict[int, list[int]] = {}
+    for i in pods:
+        by_class.setdefault(cluster.pods[i].cls, []).append(i)
+    allowed = np.zeros((len(by_class), cluster.n_nodes), dtype=np.bool_)
+    demand = np.zeros((len(by_class), len(cluster.resources) + 1), dtype=cluster.dtype)
+    for c, (i, *_) in enumerate(by_class.values()):
+        for n in templates.tolist():
+            allowed[c, n] = framework_for(cluster, i).filter_node(state, i, n, TALLIED_FILTERS).ok
+        if (request := resource_demand(cluster, i)) is not None:
+            demand[c] = (*request, 1)
+            # Devices may stand in for an extended resource that a template lacks; the filters decide that.
+            demand[c, [cluster.resource_index[name] for name in device_backed_resources(cluster, i)]] = 0
+    free = np.vstack([cluster.allocatable - state.requested, cluster.allowed_pods - state.pod_count])
+    return PendingPods(list(by_class.values()), allowed, demand, free)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...runtime.progress import ProgressListener
     from ..packing.aggregate.relaxation import TierValues
-    from ..provision.order import PurchaseLimits
+    from ..provision.limits import PurchaseLimits
     from ..provision.trial import Counts
     from .round import ConsolidationRequest
 

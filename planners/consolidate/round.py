@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ...outcomes.moves.moving import MoveCluster
     from ...runtime.deadline import Deadline
     from ...runtime.progress import ProgressListener
-    from ..provision.order import PurchaseLimits
+    from ..provision.limits import PurchaseLimits
     from ..provision.trial import Counts, ExpandedCluster, ProvisioningProblem
 
 

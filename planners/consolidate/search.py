@@ -27,7 +27,7 @@ from ...solver.search.scheduler import Method
 from ...solver.spare_core import SpareCoreTask, is_worth_forking
 from ..packing.aggregate.relaxation import AggregateMethod
 from ..provision.joint_search import JointModel
-from ..provision.order import PurchaseLimits
+from ..provision.limits import PurchaseLimits
 from ..provision.second_opinion import schedule_and_challenge
 from ..rebalance.baseline import baseline_deadline
 from ..rebalance.final_passes import early_preference_seconds, output_seconds, search_seconds

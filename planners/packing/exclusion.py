@@ -12,14 +12,10 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from ...framework.definitions import names
-from ...framework.index.ports import conflict
-from ...framework.rules.affinity_groups import term_groups, term_matcher
-from ...models.kubernetes.node import HOSTNAME
+from ...framework.rules.conflicts import conflicts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-
-    from numpy.typing import NDArray
 
     from ...encoders.problem import PodClass, Problem
     from ...framework.definitions.arrays import Bools, Ints
@@ -49,7 +45,7 @@ def exclusive_classes(problem: Problem) -> Iterator[Exclusion]:
     with_affinity_filter = problem.classes_filtered_by(names.INTER_POD_AFFINITY, problem.classes)
     classes = problem.classes_filtered_by(names.NODE_PORTS, with_affinity_filter)
     count_class_by_class = problem.cluster.count_class_of[[cls.pod for cls in classes]]
-    for _, domains, has_rule, is_repelled in conflicts(problem):
+    for _, domains, has_rule, is_repelled in conflicts(problem.cluster, (c.pod for c in problem.classes)):
         members = has_rule & is_repelled  # by count class: pods that repel their own kind
         is_member_class = members[count_class_by_class]
         if member_classes := [classes[k] for k in np.flatnonzero(is_member_class)]:
@@ -78,24 +74,3 @@ def pod_limits(problem: Problem) -> Ints:
         return limits
 
     return problem.memo("pod limits", build)
-
-
-def conflicts(problem: Problem) -> Iterator[tuple[str, NDArray[np.int32], Bools, Bools]]:
-    """Yield each anti-affinity term and set of host ports as a conflict between two sets of count classes.
-
-    The values are the topology key, each node's domain (-1 if it has none), the count classes that have the
-    term or ports, and those that must not share a domain with them.
-    """
-    cluster = problem.cluster
-    for group in term_groups(cluster, "required_anti_affinity"):
-        if (matcher := term_matcher(cluster, group.term)) is not None:
-            key = group.term.topology_key
-            # `weights` has an entry for each count class, which is positive if the class is included.
-            has_term, matches_term = group.carriers.weights > 0, matcher.weights > 0
-            yield key, cluster.domains(key).ids, has_term, matches_term
-    ports_by_count_class = [cluster.pods[i].ports for i in cluster.count_class_representatives]
-    for ports in dict.fromkeys(cluster.pods[c.pod].ports for c in problem.classes):
-        if ports:
-            same = [ports == other for other in ports_by_count_class]
-            clashing = [conflict(ports, other) for other in ports_by_count_class]
-            yield HOSTNAME, np.arange(cluster.n_nodes, dtype=np.int32), np.array(same), np.array(clashing)

@@ -19,7 +19,7 @@ from ..packing.aggregate.dimensions import capacity_tables
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
-    from .order import Floats, PurchaseLimits
+    from .limits import Floats, PurchaseLimits
     from .sample import OfferSample
     from .trial import Counts
 

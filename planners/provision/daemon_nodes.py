@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.rules.affinity import incoming_term_matches, required_affinity
+from ...framework.rules.node_domains import has_domain_per_node
 from ...framework.rules.spread import count_matcher, group_key, hard_constraints
-from ..packing.node_domains import has_domain_per_node
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence

@@ -32,8 +32,8 @@ if TYPE_CHECKING:
     from ...runtime.deadline import Deadline
     from ..packing.lexicographic import LexicographicResult
     from .count_limits import CountLimits
+    from .limits import PurchaseLimits
     from .master import PurchaseMaster
-    from .order import PurchaseLimits
     from .trial import Counts, ProvisioningProblem
 
 # The model's size is measured in pairs of a pod class and a node.

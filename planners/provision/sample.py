@@ -14,9 +14,9 @@ import numpy as np
 
 from ...encoders.build import build_problem
 from ...encoders.topology_spread import spread_groups
+from ...framework.rules.node_domains import has_domain_per_node
 from ...framework.rules.spread import hard_constraints
 from ..packing.exclusion import pod_limits
-from ..packing.node_domains import has_domain_per_node
 
 if TYPE_CHECKING:
     from ...encoders.problem import Problem

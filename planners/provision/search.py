@@ -38,9 +38,9 @@ from .estimate import EXPANDERS, Estimator
 from .final_pass import polish
 from .joint_search import JointModel
 from .late_greedy import LateGreedy
+from .limits import PurchaseLimits
 from .master import PRICE
 from .methods import AggregateBounds, BestRound, PricedPurchases, PurchaseLocalSearch
-from .order import PurchaseLimits
 from .sample import sample_offers
 from .second_opinion import schedule_and_challenge
 from .state import TRIALS_PER_CANDIDATE, PurchaseState

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ..packing.priced_model import Limit
-    from .order import PurchaseLimits
+    from .limits import PurchaseLimits
     from .sample import OfferSample
     from .trial import Counts, ProvisioningProblem
 

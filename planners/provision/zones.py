@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
     from ...models.plan import Exposure
     from ...runtime.deadline import Deadline
-    from .order import PurchaseLimits
+    from .limits import PurchaseLimits
     from .trial import Counts, ProvisioningProblem
 
 T = TypeVar("T")

@@ -92,10 +92,6 @@ ALLOWED_IMPORTS = {
         "planners.provision.sample",
         "encoders.topology_spread",
     ): "the domains that constraints spread over",
-    (
-        "planners.provision.tally",
-        "encoders.topology_spread",
-    ): "a constraint's count in each domain",
     ("solver.model.device_solution", "encoders.devices.assignment"): "devices of a solution are read back",
     ("solver.model.device_solution", "encoders.devices.variables"): "devices of a solution are read back",
     ("solver.model.round_model", "encoders.devices.variables"): "a nogood holds the devices that were chosen",

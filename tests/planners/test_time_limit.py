@@ -33,9 +33,8 @@ from kubestow.planners.moves.task import DrainOptions
 from kubestow.planners.provision import search as provision_search
 from kubestow.planners.provision.answer import provision
 from kubestow.planners.provision.estimate import Estimator
-from kubestow.planners.provision.order import PurchaseLimits
+from kubestow.planners.provision.limits import PurchaseLimits
 from kubestow.planners.provision.sample import sample_offers
-from kubestow.planners.provision.tally import FirstFitPacker
 from kubestow.planners.provision.trial import ProvisioningProblem
 from kubestow.planners.rebalance import api, decoding, final_passes
 from kubestow.planners.rebalance.round import MoveRequest
@@ -45,6 +44,7 @@ from kubestow.runtime.checkpoints import checkpoint
 from kubestow.runtime.deadline import Deadline, OutOfTime, use_clock
 from kubestow.runtime.progress import BACKGROUND_WORK, REPLACEMENTS_PHASE
 from kubestow.runtime.timetable import SEARCH_STAGE, Timetable
+from kubestow.simulation.estimator.tally import Tally
 from kubestow.solver import greedy_run, spare_core
 
 FREE_NODES = MoveRequest(goal="free-nodes")
@@ -187,8 +187,8 @@ def test_estimate_that_runs_out_of_time_is_noted_and_not_shown(monkeypatch):
 def test_estimator_reads_the_existing_nodes_once_for_each_constraint(monkeypatch):
     pods = [pod(f"p{n}").label(app="a").spread("zone", select={"app": "a"}).req(cpu="1") for n in range(40)]
     snapshot, calls = cluster(node("n", zone="z", cpu="2"), *pods), []
-    read = vars(FirstFitPacker)["_domains_of_existing_nodes"]
-    monkeypatch.setattr(FirstFitPacker, "_domains_of_existing_nodes", lambda *a: calls.append(a) or read(*a))
+    read = vars(Tally)["_domains_of_existing_nodes"]
+    monkeypatch.setattr(Tally, "_domains_of_existing_nodes", lambda *a: calls.append(a) or read(*a))
     answer = provision(snapshot, one_group(**{ZONE: "z"}), apply_changes, options=OPTIONS)
     assert [estimate.purchase.nodes for estimate in answer.heuristics] == [19, 19]
     assert len(calls) == 2  # one for each expander
@@ -198,18 +198,18 @@ def test_estimator_tests_a_workload_once_for_a_zone_that_its_spread_excludes(mon
     """Zone y has no room, so the second replica can go to no further node of zone z."""
     spread = pod("web").label(app="a").spread("zone", select={"app": "a"}).req(cpu="1").times(2)
     snapshot = cluster(node("n", zone="y", cpu="0"), spread, pod("other").req(cpu="1").times(100))
-    rejections, over_limit = [], vars(FirstFitPacker)["_counter_over_limit"]
+    verdicts, admits = [], Tally.admits
 
     def recording(*arguments):
-        rejections.append(counter := over_limit(*arguments))
-        return counter
+        verdicts.append(admits(*arguments))
+        return verdicts[-1]
 
-    monkeypatch.setattr(FirstFitPacker, "_counter_over_limit", recording)
+    monkeypatch.setattr(Tally, "admits", recording)
     problem = ProvisioningProblem(snapshot, one_group(**{ZONE: "z"}), OPTIONS, apply_changes)
     limits = PurchaseLimits(problem.catalogue, None)
     estimate = Estimator(problem, sample_offers(problem), limits).choose_purchase("price")
     assert (estimate.counts, len(estimate.node_by_pod)) == ((51,), 101)
-    assert sum(map(bool, rejections)) <= 3
+    assert verdicts.count(False) <= 3
 
 
 @pytest.mark.parametrize("deadline, finishes", [(Deadline(5), False), (Deadline(60), True)])

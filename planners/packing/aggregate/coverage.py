@@ -19,10 +19,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ....encoders.moves import movable_by_class
+from ....framework.rules.node_domains import has_domain_per_node
 from ....framework.rules.spread import hard_constraints
 from ....runtime.checkpoints import with_checkpoints
 from ....solver.arrays.model import MaskTable
-from ..node_domains import has_domain_per_node
 from .spread import spread_floors
 
 if TYPE_CHECKING:

@@ -19,8 +19,8 @@ import numpy as np
 from ....encoders.moves import movable_by_class
 from ....encoders.topology_spread import spread_groups
 from ....framework.definitions import names
+from ....framework.rules.node_domains import has_domain_per_node
 from ....framework.rules.spread import hard_constraints
-from ..node_domains import has_domain_per_node
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

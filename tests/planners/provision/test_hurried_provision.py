@@ -19,8 +19,8 @@ from kubestow.planners.provision import search, trial
 from kubestow.planners.provision.answer import provision
 from kubestow.planners.provision.covering import Covering
 from kubestow.planners.provision.late_greedy import LateGreedy
+from kubestow.planners.provision.limits import PurchaseLimits
 from kubestow.planners.provision.methods import AggregateBounds
-from kubestow.planners.provision.order import PurchaseLimits
 from kubestow.planners.provision.sample import sample_offers
 from kubestow.planners.provision.scarcity import scarcity_prices
 from kubestow.planners.provision.supply import Supply

@@ -37,7 +37,7 @@ from kubestow.planners.provision import joint_search
 from kubestow.planners.provision import search as search_module
 from kubestow.planners.provision.answer import provision
 from kubestow.planners.provision.count_limits import CountLimits
-from kubestow.planners.provision.order import PurchaseLimits
+from kubestow.planners.provision.limits import PurchaseLimits
 from kubestow.planners.provision.relaxation import PurchaseRelaxation
 from kubestow.planners.provision.sample import sample_offers
 from kubestow.planners.provision.search import search
@@ -333,7 +333,7 @@ def estimator_purchases(problem, budget, expander, monkeypatch):
     samples, limits = sample_offers(problem), PurchaseLimits(problem.catalogue, budget)
     estimator = estimate_module.Estimator(problem, samples, limits)
     with_counters = estimator.choose_purchase(expander).counts
-    monkeypatch.setattr(estimate_module, "FirstFitPacker", lambda *_: Filters(problem, limits))
+    monkeypatch.setattr(estimate_module, "_binpacking_estimator", lambda sample: Filters(problem, sample))
     with_filters = estimator.choose_purchase(expander).counts
     return with_counters, with_filters
 

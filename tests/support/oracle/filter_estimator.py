@@ -1,90 +1,76 @@
-"""First-fit decreasing through kube-scheduler's filters: the reference for `FirstFitPacker`."""
+"""First-fit decreasing through kube-scheduler's filters: the reference for `BinpackingEstimator`."""
+
+from collections import Counter
 
 import numpy as np
 
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
-from kubestow.planners.provision.order import ExpansionOption, sorted_for_first_fit
-from kubestow.simulation.autoscaler import first_fit, waste
+from kubestow.outcomes.packing import first_by_name, pack
+from kubestow.simulation.estimator.binpacking import ExpansionOption
 
 
 class Filters:
-    """A stand-in for `FirstFitPacker` that asks kube-scheduler's filters whether a pod fits a node.
+    """A stand-in for `BinpackingEstimator` that builds each purchase's cluster and asks its filters.
 
-    All methods take the purchase so far: `counts` is the number of new nodes of each offer, and `placed`
-    maps the key of each pod that is already packed to its node's name.
-
-    Parameters
-    ----------
-    provisioning : ProvisioningProblem
-        Builds the cluster that results from a purchase.
-    limits : PurchaseLimits
-        The limits on the number of new nodes.
+    As in the estimator, pods and nodes are indices into the cluster of the `OfferSample`.
     """
 
-    def __init__(self, provisioning, limits):
-        self._provisioning, self._limits = provisioning, limits
+    def __init__(self, provisioning, sample):
+        self._provisioning, self._sample = provisioning, sample
+        self._cluster = sample.problem.cluster
+        self._copies = Counter()
+        self.placed = {}
 
-    def place_on_nodes(self, counts, placed):
-        """Pack more pods without adding a node; return the new `placed` and the remaining pods' keys."""
-        cluster, state = self._cluster(counts, placed)
-        pending = [i for i in cluster.pending if cluster.pods[i].key not in placed]
-        remaining = first_fit(cluster, state, _decreasing(cluster, pending), range(cluster.n_nodes))
-        return _placed(cluster, state), [cluster.pods[i].key for i in remaining]
+    @property
+    def pending(self):
+        return [i for cls in self._sample.problem.classes for i in cls.pods if i not in self.placed]
 
-    def expansion_option(self, offer, counts, placed):
-        """Add nodes of the offer with index `offer`, one at a time, as long as each takes a pod.
+    def scale_up(self, template, nodes, pods):
+        self._copies[template] += nodes
+        self.placed.update(pods)
 
-        Return the resulting `ExpansionOption`, or None if no node can be added or the first takes no pod.
-        """
-        option, new_placements = None, {}
-        accepted_counts = counts
-        while True:
-            next_counts = self._limits.with_one_node([offer], accepted_counts)
-            if next_counts == accepted_counts:  # the limits allow no further node
-                return option
-            added_nodes = self._provisioning.new_node_names(next_counts)[offer][counts[offer] :]
-            cluster, state = self._cluster(next_counts, {**placed, **new_placements})
-            unplaced = _decreasing(cluster, [i for i in cluster.pending if state.node_of[i] < 0])
-            newest_node = cluster.node_index[added_nodes[-1]]
-            remaining = first_fit(cluster, state, unplaced, [newest_node])
-            if remaining == unplaced:  # the newest node took no pod
-                return option
-            accepted_counts = next_counts
-            new_placements = {pod: node for pod, node in _placed(cluster, state).items() if pod not in placed}
-            wasted = waste(cluster, state, set(added_nodes))
-            option = ExpansionOption(offer, accepted_counts, len(added_nodes), new_placements, wasted)
-            if not remaining:
-                return option
+    def place_on_nodes(self, nodes):
+        self.placed.update(self._first_fit(self._copies, self.placed, nodes))
 
-    def node_names(self, counts, placed):
-        """Return each placed pod's node name. Unlike in `FirstFitPacker`, `placed` already holds names."""
-        return placed
+    def expansion_option(self, template, may_add):
+        copies, pods, n_nodes = self._copies.copy(), {}, 0
+        while may_add(n_nodes + 1):
+            copies[template] += 1
+            on_newest = self._first_fit(copies, self.placed | pods, [(template, copies[template] - 1)])
+            if not on_newest:
+                break
+            pods |= on_newest
+            n_nodes += 1
+        if not pods:
+            return None
+        daemons = self._sample.problem.state.requested[:2, template]
+        requested = n_nodes * daemons + sum(self._cluster.usage[i, :2] for i in pods)
+        capacity = n_nodes * self._cluster.allocatable[:2, template]
+        waste = sum(1 - used / total for used, total in zip(requested, capacity, strict=True) if total)
+        return ExpansionOption(n_nodes, pods, waste)
 
-    def _cluster(self, counts, placed):
-        """Return the cluster with the new nodes added, and its state with the given pods placed."""
-        cluster = self._provisioning.cluster_of(self._provisioning.expanded(counts))
+    def _first_fit(self, copies, placed, nodes):
+        """Return the placements of further pods on some nodes, given the new nodes and the placed pods."""
+        templates = self._sample.nodes.tolist()
+        expanded = self._provisioning.expanded(tuple(copies[n] for n in templates))
+        cluster = self._provisioning.cluster_of(expanded)
+        index_of = {(n, 0): cluster.node_index[self._cluster.node_names[n]] for n in self._sample.existing}
+        for n, names in zip(templates, expanded.nodes, strict=True):
+            index_of |= {(n, copy): cluster.node_index[name] for copy, name in enumerate(names)}
+        pod_of = {i: cluster.pod_index[self._cluster.pods[i].key] for i in self._cluster.pending}
         state = State.initial(cluster)
-        for i in cluster.pending:
-            node = placed.get(cluster.pods[i].key)
-            if node is not None:
-                n = cluster.node_index[str(node)]
-                state.place(i, n, framework_for(cluster, i).reserve(state, i, n))
-        return cluster, state
+        for i, node in placed.items():
+            pod, n = pod_of[i], index_of[node]
+            state.place(pod, n, framework_for(cluster, pod).reserve(state, pod, n))
+        node_at = {index_of[node]: node for node in nodes}
+        within = np.isin(np.arange(cluster.n_nodes), list(node_at))
+        capacity = cluster.allocatable[:2, within].sum(axis=1)
 
+        def decreasing(i):
+            shares = zip(self._cluster.usage[i, :2], capacity, strict=True)
+            return -self._cluster.pods[i].priority, -round(sum(a / b for a, b in shares if b), 12)
 
-def _decreasing(cluster, pods):
-    """Return the pods in the order in which the estimator packs them: by priority, then by size."""
-    total = np.asarray(cluster.allocatable, dtype=float).sum(axis=1)
-    usage = np.array([cluster.usage[i] for i in pods], dtype=float).reshape(len(pods), len(total))
-    priorities = np.array([cluster.pods[i].priority for i in pods], dtype=np.int64)
-    return sorted_for_first_fit(np.array(pods, dtype=np.int64), priorities, usage, total).tolist()
-
-
-def _placed(cluster, state):
-    """Return the placements of the input's pending pods."""
-    return {
-        cluster.pods[i].key: cluster.node_names[state.node_of[i]]
-        for i in cluster.pending
-        if state.node_of[i] >= 0
-    }
+        pods = sorted((i for i in self.pending if i not in placed), key=decreasing)
+        packed = pack(state, [pod_of[i] for i in pods], first_by_name, within, groups=False)
+        return {i: node_at[n] for i, (_, n) in zip(pods, packed, strict=True) if n >= 0}

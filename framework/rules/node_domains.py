@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.index.caches import Dependency, cached
 from ...models.kubernetes.node import HOSTNAME
+from ..index.caches import Dependency, cached
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...framework.definitions.arrays import Bools, Ints
-    from ...framework.index.cluster import Cluster
+    from ..definitions.arrays import Bools, Ints
+    from ..index.cluster import Cluster
 
 
 def has_domain_per_node(cluster: Cluster, key: str, new_nodes: Sequence[int] | Ints) -> bool:

@@ -1,64 +1,19 @@
-"""The parts from which an order of new nodes, a *purchase*, is put together.
-
-An *offer* is a kind of node that can be bought, and a purchase (`Counts`) is a number of nodes for each
-offer. Every purchase must respect the user's `PurchaseLimits`. The autoscaler's estimator (`estimate`) builds
-one in steps: it sorts the pods with `sorted_for_first_fit`, and chooses one `ExpansionOption` in each step.
-"""
+"""The user's limits on a purchase: stock, the sizes of node groups, shared limits and the budget."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
-
-import numpy as np
+from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
 from ...models.inputs.purchases import format_price
 
 if TYPE_CHECKING:
-    import numpy.typing as npt
+    from collections.abc import Iterable
 
-    from ...framework.definitions.arrays import Ints
     from ...models.inputs.purchases import Catalogue, GroupLimits, SharedLimit
     from .trial import Counts
-
-    Floats = npt.NDArray[np.float64]
-
-Placed = Mapping[str, tuple[int, int]]
-"""Placements of pending pods: pod key -> (node, copy).
-
-`node` is an index into the `OfferSample`, which has the existing nodes and template nodes for each offer.
-`copy` tells apart the nodes that are bought from one template, counting from 0. It is 0 for an
-existing node.
-"""
-
-# Decimal places to which pod sizes are compared.
-_DECIMALS: Final = 12
-
-
-@dataclass(frozen=True)
-class ExpansionOption:
-    """One possible scale-up: some new nodes of one offer.
-
-    Attributes
-    ----------
-    counts : tuple of int
-        The whole purchase if this option is chosen.
-    nodes : int
-        The number of nodes that the option adds.
-    pods : mapping
-        The pods that go to those nodes.
-    waste : float
-        The share of their CPU that no pod requests, plus that of their memory.
-    """
-
-    offer: int
-    counts: Counts
-    nodes: int
-    pods: Placed
-    waste: float
 
 
 @dataclass(frozen=True)
@@ -156,19 +111,3 @@ class PurchaseLimits:
     def are_set(self) -> bool:
         """Whether there is any limit at all."""
         return bool(self.rows) or any(offer.stock is not None for offer in self.catalogue.offers)
-
-
-def sorted_for_first_fit(pods: Ints, priorities: Ints, usage: Floats, total_capacity: Floats) -> Ints:
-    """Sort pods by decreasing priority, then by decreasing sum of their requested resource shares.
-
-    Parameters
-    ----------
-    pods : int array (P,)
-        The pods' indices, which also break ties.
-    priorities : int array (P,)
-    usage : float array (P, R)
-    total_capacity : float array (R,)
-        The total capacity of all nodes, by resource.
-    """
-    sizes = np.round((usage / np.maximum(total_capacity, 1.0)).sum(axis=1), _DECIMALS)
-    return np.asarray(pods[np.lexsort((pods, -sizes, -priorities))])
