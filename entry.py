@@ -73,7 +73,15 @@ def _run(command: Callable[[], object]) -> None:
     except KeyboardInterrupt:  # before the command installed its handlers
         _stop()
     finally:
-        gc.freeze()  # the collections at exit would take seconds after a large cluster
+        _keep_objects()
+
+
+def _keep_objects() -> None:
+    """Leave all objects to the operating system at exit. Freeing those of a large cluster takes seconds."""
+    modules = [each for each in tuple(sys.modules.values()) if type(each) is type(sys)]
+    kept: list[object] = [tuple(vars(module).values()) for module in modules]
+    kept.append(kept)  # a cycle, which only the garbage collector could free
+    gc.freeze()
 
 
 def _stop(*_: Any) -> None:

@@ -108,7 +108,6 @@ def solve(
         If the input is invalid or uses an unsupported feature, or your scheduler fails or breaks a rule.
     """
     from ..comparison.analyses import run_analysed
-    from ..runtime.output_file import output_file, require_writable
     from ..solver.round import RoundRequest
 
     options = replace(search_options(search, one_round=True), certifier=certify)
@@ -122,6 +121,7 @@ def solve(
     if scheduler != "optimal":
         return _solution_of_scheduler(cluster, scheduler, options, topology, progress)
     if export_model is not None:
+        from ..runtime.output_file import output_file, require_writable
         from ..solver.model_export import exported, require_format
 
         require_format(str(export_model))

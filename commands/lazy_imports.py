@@ -1,21 +1,37 @@
-"""Import two modules of our dependencies without slow imports that kubestow does not need.
+"""Shorten the imports of the command line, which take longer than a small round.
 
-CP-SAT's Python layer needs pandas only for its `Series` methods, and pydantic needs `importlib.metadata` only
-to find plugins. Each is imported on first use instead. Importing pandas takes longer than a small round.
+Some modules of our dependencies get stand-ins for what they import. CP-SAT's Python layer needs pandas only
+for its `Series` methods, and pydantic needs `importlib.metadata` only to find plugins. pydantic's dataclasses
+and PyYAML's pattern are compiled on first use.
 """
 
 from __future__ import annotations
 
 import builtins
+import dataclasses
+import re
 import sys
+import typing
+from functools import lru_cache, partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from os.path import isfile
 from types import ModuleType, SimpleNamespace
 from typing import Any, Final
 
 from kubestow.models.deferred import DeferredModule
+from kubestow.models.lazy_dataclass import dataclass
 
-_IMPORTERS: Final = ("ortools.sat.python.cp_model", "pydantic.plugin._loader")
+_IMPORTERS: Final = (
+    "annotated_types",
+    "ortools.sat.python.cp_model",
+    "pydantic._internal._decorators",
+    "pydantic.functional_serializers",
+    "pydantic.functional_validators",
+    "pydantic.plugin._loader",
+    "pydantic.types",
+    "yaml.reader",
+)
 
 
 def _entry_points(**selection: Any) -> Any:
@@ -27,6 +43,10 @@ def _import(name: str, scope: Any = None, local_scope: Any = None, names: Any = 
         return SimpleNamespace(Index=object, Series=object)
     if (name, names) == ("importlib.metadata", ("entry_points",)):
         return SimpleNamespace(entry_points=_entry_points)
+    if name == "dataclasses":
+        return SimpleNamespace(**vars(dataclasses) | {"dataclass": dataclass})
+    if name == "re" and scope["__name__"] == "yaml.reader":  # its one pattern is slow, and libyaml needs none
+        return SimpleNamespace(compile=lambda pattern: SimpleNamespace(search=partial(re.search, pattern)))
     return __import__(name, scope, local_scope, names, level)
 
 
@@ -40,6 +60,11 @@ class _Loader(SourceFileLoader):
 
 class _Finder:
     def find_spec(self, name: str, path: Any = None, target: object = None) -> ModuleSpec | None:
+        # The standard search also tries other finders and suffixes, for each of our many modules.
+        if name.startswith("kubestow.") and isfile(file := f"{path[0]}/{name.rpartition('.')[2]}.py"):
+            own = ModuleSpec(name, SourceFileLoader(name, file), origin=file)
+            own.has_location = True
+            return own
         spec = PathFinder.find_spec(name, path) if name in _IMPORTERS else None
         if spec is not None and type(spec.loader) is SourceFileLoader:
             spec.loader = _Loader(name, spec.loader.path)
@@ -47,5 +72,7 @@ class _Finder:
 
 
 def defer_slow_imports() -> None:
-    """Install the import hook. It is for kubestow's own processes, and affects only those two modules."""
+    """Install the import hook. It is for kubestow's own processes, not for programs that import it."""
+    # Before Python 3.14, each NamedTuple and TypedDict compiles its annotations, most of which recur.
+    vars(typing)["compile"] = lru_cache(maxsize=1024)(compile)
     sys.meta_path.insert(0, _Finder())

@@ -20,8 +20,6 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..framework.dra.candidates import candidates
-from ..framework.dra.claims import MAX_RESULTS
 from ..framework.dra.extended import claim_for, device_backed_resources, served_resources
 from ..framework.dra.taints import tolerated
 from ..framework.rules.preemptor_priority import min_preemptor_priority
@@ -157,6 +155,8 @@ class DeviceProblem:
 
     def matching(self, alternative: Alternative, node: int) -> list[Device]:
         """Return the devices on a node that match an alternative, except those on which a selector fails."""
+        from ..framework.dra.candidates import candidates
+
         matches = candidates(self.index.inventory.view(node), alternative.selection)
         return [c.device for c in matches if c.device is not None and c.error is None]
 
@@ -182,6 +182,9 @@ class DeviceProblem:
         return bool(view.cache[key])
 
     def _is_rejected(self, spec: ClaimSpec, view: View) -> bool:
+        from ..framework.dra.candidates import candidates
+        from ..framework.dra.claims import MAX_RESULTS
+
         alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
         if self.index.inventory.error or spec.constraint_error is not None:
             return True
@@ -424,6 +427,8 @@ def may_merge(spec: ClaimSpec) -> bool:
     claim's limit under any choice of alternatives, and the only constraint may be one `matchAttribute`. Any
     distribution of the counted devices then satisfies each pod's requests.
     """
+    from ..framework.dra.claims import MAX_RESULTS
+
     exact_counts = all(
         not alternative.all_devices and not alternative.admin
         for r in spec.requests

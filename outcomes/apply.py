@@ -14,7 +14,6 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.dra.extended import claim_for, device_backed_resources, served_resources
 from ..framework.dra.index import claim_keys, device_index
 from ..framework.dra.pod_claims import UnusableClaimError
-from ..framework.dra.retrace import why_not_allocatable
 from ..framework.state.moves import Bind, Deallocate, Leave, Mark, bound_nodes, pods_leaving
 from ..framework.state.state import NO_ALLOCATIONS
 from ..runtime.checkpoints import checkpoint
@@ -137,6 +136,8 @@ def device_rejection(
     if generated in allocations:
         resources = served_resources(cluster, pod, node)
         claims.append((index.specs.of(claim_for(cluster.pods[pod].pod, resources)), generated))
+    from ..framework.dra.retrace import why_not_allocatable
+
     return why_not_allocatable(index, state.claims, node, [(spec, allocations[key]) for spec, key in claims])
 
 

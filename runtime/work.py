@@ -7,7 +7,6 @@ limit ends at the same step on every run.
 
 from __future__ import annotations
 
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final, ParamSpec, TypeVar
@@ -16,6 +15,7 @@ from ..models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+    from concurrent.futures import Executor
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -76,13 +76,12 @@ def refunded() -> Iterator[None]:
 
 def thread_pool(workers: int) -> Executor:
     """Return a pool of threads; under a meter, tasks run at once in the calling thread."""
-    return _Inline() if is_metering() else ThreadPoolExecutor(workers)
+    from concurrent.futures import Executor, Future, ThreadPoolExecutor
 
+    class Inline(Executor):
+        def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+            future: Future[T] = Future()
+            future.set_result(fn(*args, **kwargs))
+            return future
 
-class _Inline(Executor):
-    """An executor that runs each task when it is submitted."""
-
-    def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
-        future: Future[T] = Future()
-        future.set_result(fn(*args, **kwargs))
-        return future
+    return Inline() if is_metering() else ThreadPoolExecutor(workers)

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...framework.definitions import names
-from ...framework.dra.candidates import candidates
 from ...framework.dra.capacity import capacities
 from ...framework.dra.index import device_index
 from ...framework.state.state import State
@@ -86,6 +85,8 @@ class Cards:
         return result
 
     def _read(self, index: DeviceIndex, claims: ClaimState, class_key: Callable[[int], Hashable]) -> None:
+        from ...framework.dra.candidates import candidates
+
         requests = self._requests(index, claims)
         selected = {
             key: [

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from ...framework.definitions import names
-from ...framework.dra.candidates import candidates
 from ...framework.dra.capacity import capacities
 from ...framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ...framework.dra.index import DeviceIndex, device_index
@@ -177,6 +176,8 @@ def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelectio
     index, claims = device_index(cluster), state.claims
     if index is None or claims is None:
         return
+    from ...framework.dra.candidates import candidates
+
     # Group the requests whose alternatives share the same selector objects (`Alternative.selection`).
     by_selectors: dict[tuple[int, ...], list[tuple[int, list[Alternative]]]] = defaultdict(list)
     for pod, alternatives in _requests(cluster, index, claims):

@@ -15,7 +15,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...framework.dra.candidates import candidates
 from ...framework.dra.devices import elements
 from ...framework.dra.extended import claim_for, device_backed_resources, served_resources
 
@@ -49,6 +48,8 @@ def may_fail(devices: DeviceProblem, alternative: Alternative, node: int) -> boo
     """Whether the search for an alternative on a node may end in an error."""
     view = devices.index.inventory.view(node)
     if (key := ("may fail", alternative.selection)) not in view.cache:
+        from ...framework.dra.candidates import candidates
+
         view.cache[key] = any(error is not None for _, error in candidates(view, alternative.selection))
     return bool(view.cache[key])
 

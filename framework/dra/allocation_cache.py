@@ -11,7 +11,7 @@ stays 0 and so never raises the highest version.
 
 from collections.abc import Hashable, Sequence
 from fractions import Fraction
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -24,7 +24,7 @@ from .inventory import Inventory
 from .plain_shares import plain_shares
 from .search import AllocatorOptions, InvalidPoolsError, SearchError, SearchTimeout, allocate
 from .selection import AllocatorError
-from .verdicts import ERROR, FITS, INVALID_POOL, NO_FIT, TIMEOUT
+from .verdicts import ERROR, FITS, INVALID_POOL, NO_FIT, TIMEOUT, AllocatorResult
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -40,27 +40,6 @@ _MAX_STATES: Final = 4096
 
 _Positions = list[list[tuple[Alternative, int, Amounts | None]]]
 """The picks of each claim, with each device as its position in the view."""
-
-
-class AllocatorResult(NamedTuple):
-    """The allocator's result on one node.
-
-    Attributes
-    ----------
-    verdict : int
-        `FITS`, `NO_FIT`, `TIMEOUT`, `ERROR` or `INVALID_POOL`.
-    picks : tuple of tuple of Pick
-        The devices of each claim, if they fit.
-    claim : int
-        The index of the claim that caused the error.
-    error : AllocatorError or None
-        The error.
-    """
-
-    verdict: int
-    picks: tuple[tuple[Pick, ...], ...] = ()
-    claim: int = 0
-    error: AllocatorError | None = None
 
 
 class AllocationCache:

@@ -19,12 +19,8 @@ from ...models.validation.reading import versioned_path
 from ..index.caches import Dependency, cached
 from ..index.node_selection import selector_mask
 from .allocation import Allocation, has_failed, read
-from .cel.program import CompileError
-from .claims import ClaimSpec, ClaimSpecs
 from .extended import device_backed_resources
-from .inventory import Inventory
 from .pod_claims import PodClaim, PodClaims, UnusableClaimError, is_extended, owns
-from .selection import Selections, programs
 from .taints import apply_taints
 
 if TYPE_CHECKING:
@@ -34,6 +30,9 @@ if TYPE_CHECKING:
     from ..definitions.arrays import Bools
     from ..definitions.profile import Profile
     from ..index.cluster import Cluster
+    from .claims import ClaimSpec, ClaimSpecs
+    from .inventory import Inventory
+    from .selection import Selections
 
 
 Consumer = int | str
@@ -92,6 +91,8 @@ class DeviceIndex:
     @cached_property
     def inventory(self) -> Inventory:
         """The devices of the cluster. They lack the taints of DeviceTaintRules until `selections` is read."""
+        from .inventory import Inventory
+
         return Inventory(self.cluster)
 
     @cached_property
@@ -105,6 +106,9 @@ class DeviceIndex:
         InputError
             For one that does not compile.
         """
+        from .cel.program import CompileError
+        from .selection import Selections, programs
+
         selections = Selections(self.classes)
         for item, path, selectors in self._selectors():
             for k, selector in enumerate(selectors):
@@ -141,6 +145,8 @@ class DeviceIndex:
     @cached_property
     def specs(self) -> ClaimSpecs:
         """The claims' specifications."""
+        from .claims import ClaimSpecs
+
         any_spelling = self.cluster.release.qualifies_capacities
         return ClaimSpecs(self.cluster.gates, self.selections, any_spelling=any_spelling)
 

@@ -17,20 +17,17 @@ Filter reproduces this. `check_exactly` does not.
 Source: kube-scheduler plugins/dynamicresources (dynamicresources.go, extendeddynamicresources.go).
 """
 
-from collections.abc import Iterator, Sequence
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 
-from ...models.kubernetes.config import PluginArgs
 from ...models.kubernetes.quantity import format_quantity
 from ...models.lazy_dataclass import dataclass
 from ..definitions import names
-from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
 from ..dra.allocation import Allocation, allocation_from_picks
-from ..dra.allocation_cache import AllocationCache, AllocatorResult
-from ..dra.claims import ClaimSpec
 from ..dra.extended import (
     IN_MEMORY,
     claim_for,
@@ -40,13 +37,18 @@ from ..dra.extended import (
 )
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import UnusableClaimError
-from ..dra.repeated_allocation import RepeatedAllocation
-from ..dra.search import AllocatorOptions
-from ..dra.verdicts import ERROR, FITS, INVALID_POOL, NO_FIT, TIMEOUT
+from ..dra.verdicts import ERROR, FITS, INVALID_POOL, NO_FIT, TIMEOUT, AllocatorResult
 from ..index.shortfalls import Shortfall
 from .base import FilterPlugin, ScorePlugin, Verdicts, default_normalize
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ...models.kubernetes.config import PluginArgs
+    from ..definitions.arrays import Bools, Ints
+    from ..dra.allocation_cache import AllocationCache
+    from ..dra.claims import ClaimSpec
+    from ..dra.repeated_allocation import RepeatedAllocation
     from ..dra.state import ClaimState
     from ..index.cluster import Cluster
     from ..state.state import State
@@ -70,7 +72,7 @@ MAX_CONSUMERS: Final = 256
 """The most pods and pod groups for which a claim can be reserved."""
 
 _ELSEWHERE: Final = 2
-"""The verdict if the node cannot access an allocated claim. `allocation_cache` defines all others."""
+"""The verdict if the node cannot access an allocated claim. `verdicts` defines all others."""
 
 
 _REASONS: Final = {
@@ -126,7 +128,7 @@ class _Fork:
     """A node; adding or removing pods has no effect."""
 
     pod: _PodClaimsState
-    state: "State"
+    state: State
     node: int
 
 
@@ -155,7 +157,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         Code.UNRESOLVABLE,  # 5: INVALID_POOL
     )
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._index = device_index(cluster)
         if self._index is not None and any(self._index.requests_devices(i) for i in cluster.pending):
@@ -170,7 +172,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Whether the pod has no claims, and requests no resource that devices may serve."""
         return self._index is None or not self._index.requests_devices(i)
 
-    def pre_filter(self, state: "State", i: int) -> _PodClaimsState | Status | None:
+    def pre_filter(self, state: State, i: int) -> _PodClaimsState | Status | None:
         """Sort the pod's claims into allocated and unallocated ones; skip a pod without any."""
         index = self._index
         if index is None or state.claims is None or not index.requests_devices(i):
@@ -210,7 +212,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     def _reject(self, reason: str) -> Status:
         return Status(Code.UNRESOLVABLE, self.name, (reason,))
 
-    def _claim_rejection(self, claims: "ClaimState", key: str, i: int) -> Status | None:
+    def _claim_rejection(self, claims: ClaimState, key: str, i: int) -> Status | None:
         """Return a claim's node-independent problem, or None."""
         assert self._index is not None
         consumers = claims.reserved.get(key, frozenset())
@@ -236,7 +238,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                     )
         return None
 
-    def _leftover_claim(self, claims: "ClaimState", i: int, extended: Sequence[str]) -> str:
+    def _leftover_claim(self, claims: ClaimState, i: int, extended: Sequence[str]) -> str:
         """Return the claim that an earlier attempt left for the pod's extended resources; empty for none."""
         if not extended or self._index is None:
             return ""
@@ -245,11 +247,11 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     # -- Filter --
 
-    def filter_all(self, data: _PodClaimsState, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: _PodClaimsState, state: State, i: int) -> Verdicts:
         """Return every node's verdict."""
         return self.filter_passed(data, state, i, np.ones(self.cluster.n_nodes, dtype=np.bool_))
 
-    def filter_passed(self, data: _PodClaimsState, state: "State", i: int, passed: Bools) -> Verdicts:
+    def filter_passed(self, data: _PodClaimsState, state: State, i: int, passed: Bools) -> Verdicts:
         """Filter the nodes that passed all other plugins; the allocator skips the rest."""
         assert state.claims is not None
         if data.leftover_claim:
@@ -264,7 +266,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 np.copyto(verdicts, allocator_verdicts, where=nodes & (allocator_verdicts != FITS))
         return verdicts
 
-    def fork(self, data: _PodClaimsState, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: _PodClaimsState, state: State, i: int, n: int) -> _Fork:
         """Return the node."""
         return _Fork(data, state, n)
 
@@ -278,7 +280,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         verdict = self._result(fork.pod, fork.state, fork.node, without_leak=True).verdict
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
-    def reason_keys(self, data: _PodClaimsState, state: "State", nodes: Ints) -> Ints:
+    def reason_keys(self, data: _PodClaimsState, state: State, nodes: Ints) -> Ints:
         """Give a key of its own to each node with an allocator error; no other reason depends on the node."""
         asked = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
         asked[nodes] = True
@@ -295,7 +297,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return (REASON_STALE,)
         return (_REASONS[verdict],)
 
-    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Report the claims that the node cannot access or cannot allocate."""
         if verdict == _ELSEWHERE:
             return tuple(
@@ -326,7 +328,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return [key for key, nodes in data.allocated if nodes is not None and not nodes[n]]
 
     def _result(
-        self, data: _PodClaimsState, state: "State", n: int, *, without_leak: bool = False
+        self, data: _PodClaimsState, state: State, n: int, *, without_leak: bool = False
     ) -> AllocatorResult:
         """Return the allocator's result for node n, optionally without the release's counter leak."""
         if data.leftover_claim:
@@ -373,6 +375,9 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         key = tuple(spec.number for spec in specs)
         cache = self._caches.get(key)
         if cache is None:
+            from ..dra.allocation_cache import AllocationCache
+            from ..dra.search import AllocatorOptions
+
             release = self.cluster.release
             leaks_counters = release.allocator_leaks_counters and bool(index.inventory.counters.values)
             options = AllocatorOptions(
@@ -388,6 +393,8 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return None
         repeated = self._repeats.get(allocation_cache)
         if repeated is None:
+            from ..dra.repeated_allocation import RepeatedAllocation
+
             repeated = self._repeats[allocation_cache] = RepeatedAllocation(
                 allocation_cache, self._index.inventory.pools_of_nodes
             )
@@ -399,12 +406,12 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Whether the pod has claims, or requests a resource that devices may serve."""
         return not self.is_state_independent(i)
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> _PodClaimsState | tuple[()]:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> _PodClaimsState | tuple[()]:
         """Return the PreFilter state; a pod without claims has none, but is still scored."""
         data = self.pre_filter(state, i)
         return data if isinstance(data, _PodClaimsState) else ()
 
-    def score(self, data: _PodClaimsState | tuple[()], state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: _PodClaimsState | tuple[()], state: State, i: int, nodes: Ints) -> Ints:
         """Sum the scores of the allocated alternatives; earlier alternatives score higher."""
         if not isinstance(data, _PodClaimsState) or self._index is None or state.claims is None:
             return np.zeros(len(nodes), dtype=np.int64)
@@ -433,7 +440,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     # -- Reserve and PostFilter --
 
-    def reserve(self, data: _PodClaimsState, state: "State", i: int, n: int) -> dict[str, Allocation]:
+    def reserve(self, data: _PodClaimsState, state: State, i: int, n: int) -> dict[str, Allocation]:
         """Return the allocations for placing pod i on node n, by claim key.
 
         A planner may choose a node on which the counter leak hides the allocation. The search is then
@@ -452,9 +459,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             for key, picks in zip(keys, result.picks, strict=False)
         }
 
-    def post_filter(
-        self, data: _PodClaimsState, state: "State", i: int, rejected: Sequence[int]
-    ) -> FreedClaim:
+    def post_filter(self, data: _PodClaimsState, state: State, i: int, rejected: Sequence[int]) -> FreedClaim:
         """Find a claim to reallocate: one that blocks pod i and has no other consumer.
 
         If there are several, take the first in the pod's order. Upstream takes an arbitrary one.

@@ -1,15 +1,13 @@
 """The bundled instances, each a small example with a known optimum.
 
 An instance is one YAML file of ordinary Kubernetes objects beside this module; `index.yaml` gives its
-description, source and known results. Everything is read through `importlib.resources`, so that it works from
-a wheel as it does in a checkout.
+description, source and known results.
 """
 
 from __future__ import annotations
 
 from difflib import get_close_matches
 from functools import cache
-from importlib.resources import files
 from pathlib import Path
 from typing import Final
 
@@ -21,6 +19,8 @@ from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 
 DEFAULT: Final = "zone-spread-dead-end"
 """The instance that `kubestow solve` solves if it is given none."""
+
+_FOLDER: Final = Path(__file__).parent
 
 
 class _Model(BaseModel):
@@ -93,7 +93,7 @@ class Entry(_Model):
 
 @cache
 def _index() -> dict[str, Entry]:
-    text = files(__package__).joinpath("index.yaml").read_text(encoding="utf-8")
+    text = (_FOLDER / "index.yaml").read_text(encoding="utf-8")
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     entries = [Entry.model_validate(entry) for entry in yaml.load(text, loader)["instances"]]
     return {entry.name: entry for entry in entries}
@@ -128,10 +128,9 @@ def path(name: str) -> Path:
     KubestowError
         When there is no instance of this name.
     """
-    folder = Path(str(files(__package__)))
-    if name not in {file.stem for file in folder.glob("*.yaml")} - {"index"}:
+    if name not in {file.stem for file in _FOLDER.glob("*.yaml")} - {"index"}:
         describe(name)  # raises the error; otherwise the index is not read, as that takes time
-    return folder / f"{name}.yaml"
+    return _FOLDER / f"{name}.yaml"
 
 
 def locate(argument: str) -> str:

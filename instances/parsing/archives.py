@@ -2,8 +2,6 @@
 
 import io
 import stat
-import tarfile
-import zipfile
 import zlib
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -15,8 +13,8 @@ from .compression import MAX_UNPACKED, DamagedDataError, Unpacker, uncompressed_
 
 _ZIP: Final = (b"PK\x03\x04", b"PK\x05\x06")
 _TAR_MAGIC: Final = slice(257, 263)
+_TAR_BLOCK: Final = 512
 _CHUNK: Final = 1 << 16
-_DAMAGED: Final = (tarfile.TarError, zipfile.BadZipFile, zlib.error, EOFError, OSError, ValueError)
 
 _Members = Iterator[tuple[str, int, Callable[[], IO[bytes] | None]]]
 """The files of an archive: each one's name, its size, and a function that opens it."""
@@ -36,7 +34,7 @@ def is_archive(stream: IO[bytes]) -> bool:
     if _head(stream).startswith(_ZIP):
         return True
     try:
-        head = Unpacker("", stream).read(tarfile.BLOCKSIZE)
+        head = Unpacker("", stream).read(_TAR_BLOCK)
     except InputError:  # `unpack` reports it
         return False
     finally:
@@ -54,6 +52,9 @@ def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
     InputError
         If the archive is damaged, encrypted, too large or without manifests.
     """
+    from tarfile import TarError
+    from zipfile import BadZipFile
+
     packed_size = stream.seek(0, io.SEEK_END)
     source = Unpacker(name, stream)
     limit = source.limit(packed_size)
@@ -75,7 +76,7 @@ def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
     except (RuntimeError, NotImplementedError):  # as zipfile reports encryption and unknown methods
         message = "is encrypted or uses an unsupported compression; extract it and name the folder"
         raise InputError(name, "", "", message) from None
-    except _DAMAGED:
+    except (TarError, BadZipFile, zlib.error, EOFError, OSError, ValueError):
         raise InputError(name, "", "", "is a damaged or truncated archive; copy or create it again") from None
     if not contents:
         raise InputError(name, "", "", "the archive holds no .yaml, .yml or .json file")
@@ -91,6 +92,8 @@ def _head(stream: IO[bytes]) -> bytes:
 
 
 def _zip_members(stream: IO[bytes]) -> _Members:
+    import zipfile
+
     with zipfile.ZipFile(stream) as archive:
         for info in archive.infolist():
             if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
@@ -101,6 +104,8 @@ def _zip_members(stream: IO[bytes]) -> _Members:
 
 
 def _tar_members(source: Unpacker, limit: int) -> _Members:
+    import tarfile
+
     limited = cast("IO[bytes]", _LimitedReader(source.read, limit))
     with tarfile.open(fileobj=limited, mode="r|") as archive:
         for info in archive:
@@ -127,7 +132,9 @@ class _LimitedReader:
         try:
             data = self._read(size)
         except DamagedDataError:
-            raise tarfile.ReadError from None
+            from tarfile import ReadError
+
+            raise ReadError from None
         self._remaining -= len(data)
         if self._remaining < 0:
             raise _TooLargeError

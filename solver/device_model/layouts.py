@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...framework.dra.capacity import capacities
 from ...framework.dra.devices import elements
-from ...framework.dra.partial_allocation import ConstraintTracker
 from ...framework.dra.taints import tolerated
 from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import checkpoint, with_checkpoints
@@ -166,6 +165,8 @@ class _OptionSearch:
     def __init__(
         self, layout: Layout, part: Part, candidates: Sequence[Mapping[int, Use]], repeats: Sequence[bool]
     ) -> None:
+        from ...framework.dra.partial_allocation import ConstraintTracker
+
         self._layout, self._part, self._candidates, self._repeats = layout, part, candidates, repeats
         self._alternatives = part.alternatives
         self._trackers = [ConstraintTracker(constraint) for constraint in part.constraints]

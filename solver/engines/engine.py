@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import multiprocessing
 import os
 import signal
 import sys
@@ -10,8 +9,6 @@ import threading
 import time
 from contextlib import contextmanager, suppress
 from functools import partial
-from multiprocessing.connection import wait
-from multiprocessing.reduction import ForkingPickler
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
@@ -80,6 +77,8 @@ class Processes:
     """
 
     def __init__(self, slots: int) -> None:
+        import multiprocessing
+
         self.slots = slots
         self._context: Any = multiprocessing.get_context("fork" if sys.platform == "linux" else "spawn")
         self._running: dict[Connection, tuple[int, Any]] = {}
@@ -90,6 +89,8 @@ class Processes:
         self, work: Work, shared: Any, tasks: Iterable[Any], listener: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
+        from multiprocessing.connection import wait
+
         queue = enumerate(tasks)
         with self._forwarding_interrupts():
             while True:
@@ -142,7 +143,7 @@ class Processes:
         arguments = (child_end, work, shared, task, os.getpid())
         process = self._context.Process(target=_serve, args=arguments, daemon=True)
         # A daemon, such as a pool's worker, may have no children lest they outlive it. Ours exit with it.
-        multiprocessing.current_process().daemon = False
+        self._context.current_process().daemon = False
         # Until it installs its own handler, a child would run the parent's on Ctrl-C.
         with _interrupts_blocked():
             process.start()
@@ -193,6 +194,8 @@ class BackgroundTask(Processes):
 
     def has_message_by(self, deadline: Deadline) -> bool:
         """Wait for a message or a deadline; return whether `receive` has one, or finds the process ended."""
+        from multiprocessing.connection import wait
+
         seconds = min(max(deadline.remaining, 0), _MAX_WAIT_SECONDS)
         return bool(self._running and wait(list(self._running), seconds))
 
@@ -259,10 +262,14 @@ class _ParentChannel:
 
     def send_progress(self, item: Any) -> None:
         """Send progress, without waiting for the parent."""
+        from multiprocessing.reduction import ForkingPickler
+
         self._messages.put(bytes(ForkingPickler.dumps(("progress", item))))
 
     def send_last(self, kind: str, content: Any = None) -> None:
         """Send the final message, and ignore Ctrl-C from now on."""
+        from multiprocessing.reduction import ForkingPickler
+
         self._is_ending = True
         self._messages.put(bytes(ForkingPickler.dumps((kind, content))))
         self._messages.put(None)
@@ -274,7 +281,9 @@ def _exit_with_parent(parent_id: int) -> None:
 
     The parent's sentinel would not do alone: every sibling that is forked later holds it open too.
     """
-    parent = multiprocessing.parent_process()
+    from multiprocessing import parent_process
+
+    parent = parent_process()
     while parent is not None and os.getppid() == parent_id and parent.is_alive():
         time.sleep(_PARENT_CHECK_SECONDS)
     os._exit(1)

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from ...certificates.knapsacks.claims import certifiable
 from ...outcomes.trivial_bounds import trivial_bound
-from .pool_search import certificates_of
 
 if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
@@ -17,6 +16,8 @@ if TYPE_CHECKING:
 
 def find_certificates(cluster: Cluster, plan: Plan, deadline: Deadline) -> list[Certificate]:
     """Return the certificates that are found in time; proven tiers go first. Trivial bounds need none."""
+    from .pool_search import certificates_of
+
     tiers = [
         tier
         for tier in plan.tiers
