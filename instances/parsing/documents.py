@@ -105,6 +105,7 @@ def as_utf8(file: str, content: bytes) -> bytes:
             content = content.decode(encoding).encode()
         # Remove logs before the UTF-8 check, because they can hold any bytes.
         content = _without_logs(file, content.removeprefix(codecs.BOM_UTF8))
+        content = content.replace(b"\n" + codecs.BOM_UTF8, b"\n")  # those of concatenated files
         return content if _is_utf8(content) else content.decode().encode()  # raises, with the position
     except UnicodeDecodeError as error:
         problem = f"is not valid {encoding[:6].upper()}: byte {error.start} cannot be decoded"

@@ -19,7 +19,8 @@ from .json_lists import MIN_SLICED_BYTES, read_long_list
 _NON_FINITE: Final = re.compile(r"-?(?:NaN|Infinity|nan|inf)\b")
 _NUMBER: Final = re.compile(r"-?[0-9][0-9.eE+-]*")
 _SHOWN: Final = 24  # the most characters of a number that an error quotes
-_SPACE: Final = re.compile(r"[ \t\r\n]*")
+_BLANKS: Final = " \t\r\n\ufeff"  # each of several concatenated files may start with a byte order mark
+_SPACE: Final = re.compile(f"[{_BLANKS}]*")
 # Finds the end of a document without keeping its content: `len` is just a cheap way to discard each value.
 _SCANNER: Final = json.JSONDecoder(
     object_pairs_hook=len, parse_int=len, parse_float=len, parse_constant=len, strict=False
@@ -43,10 +44,10 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
         return [_read_part(file, content, start, end, in_slices) for start, end in _document_spans(content)]
     # Each complete document that is followed by more text marks the start of another, valid or not.
     text = content.decode()
-    end_of_text = len(text.rstrip())
-    starts = [0, *(end for end in _document_ends(text) if end < end_of_text)]
+    end_of_text = len(text.rstrip(_BLANKS))
+    starts = [0, *(_after_space(text, end) for end in _document_ends(text) if end < end_of_text)]
     return [
-        _read(file, "", text, start, text[start:end].encode())
+        _read(file, "", text, start, text[start:end].rstrip("\ufeff").encode())
         for start, end in pairwise([*starts, len(text)])
     ]
 
@@ -148,7 +149,7 @@ def _reason(error: orjson.JSONDecodeError) -> str:
         return f"the number {number[0][:_SHOWN]}… has {len(number[0])} digits and is out of range"
     if number and "infinity" in error.msg:
         return f"the number {number[0]} is out of range"
-    if position >= len(text.rstrip()):
+    if position >= len(text.rstrip(_BLANKS)):
         return "it ends too early"
     if "depth" in error.msg or "ecursion" in error.msg:
         return "it is nested too deeply; the limit is 1024 levels"

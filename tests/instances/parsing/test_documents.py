@@ -94,6 +94,20 @@ def test_byte_order_marks_are_understood(content):
     assert documents(content) == [{"a": "é"}]
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-32"])
+@pytest.mark.parametrize(
+    "files",
+    [
+        pytest.param(['{"a": "}\ufeff{"}\r\n', '{\n "b": 2\n}\n'], id="JSON"),
+        pytest.param(['{"a": "}\ufeff{"}', '{"b": 2}'], id="JSON without a final line break"),
+        pytest.param(['{"a": "}\ufeff{"}', "", '{"b": 2}', ""], id="empty files"),
+        pytest.param(['a: "}\\uFEFF{"\n', "---\nb: 2\n"], id="YAML"),
+    ],
+)
+def test_concatenated_files_may_each_have_a_byte_order_mark(files, encoding):
+    assert documents(b"".join(text.encode(encoding) for text in files)) == [{"a": "}\ufeff{"}, {"b": 2}]
+
+
 def test_windows_line_ends_are_understood():
     assert documents(b"a: 1\r\nb:\r\n- x\r\n---\r\nc: |\r\n  two\r\n  lines\r\n") == [
         {"a": 1, "b": ["x"]},
