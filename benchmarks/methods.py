@@ -34,8 +34,11 @@ BASELINE_SOLVERS = {
 }
 """The module of each baseline solver."""
 
+PEERS = {"rebalancer": "benchmarks.baseline_solvers.rebalancer"}
+"""The module of each solver that runs only if a benchmark names it, on one core for the same CPU time."""
+
 METHODS = ("ours", *BASELINE_SOLVERS, "greedy")
-"""The keys of all methods. `ours` is kubestow's solver, and `greedy` its rebuilt kube-scheduler."""
+"""The keys of the default methods. `ours` is kubestow's solver, and `greedy` its rebuilt kube-scheduler."""
 
 WITHOUT_BASELINE_SOLVERS = ("ours", "greedy")
 HEADINGS = {
@@ -43,6 +46,7 @@ HEADINGS = {
     "booleans": "Boolean model",
     "counts": "count model",
     "mip": "HiGHS",
+    "rebalancer": "Rebalancer",
     "greedy": "greedy",
 }
 
@@ -125,7 +129,7 @@ def _run_in_process(method: str, snapshot: Snapshot, seconds: float, workers: in
     process.start()
     sender.close()
     try:
-        if receiver.poll(seconds + GRACE_SECONDS):
+        if receiver.poll(seconds * (workers if method in PEERS else 1) + GRACE_SECONDS):
             message = receiver.recv()
             if isinstance(message, str):
                 raise RuntimeError(f"{method} failed:\n{message}")
@@ -190,7 +194,7 @@ def _run_baseline_solver(method: str, snapshot: Snapshot, seconds: float, worker
     from kubestow.solver.decoder.sequencer import Sequencer
 
     problem = build_problem(build_cluster(snapshot))
-    module = import_module(BASELINE_SOLVERS[method])
+    module = import_module((BASELINE_SOLVERS | PEERS)[method])
     start = time.monotonic()
     answer = module.plan(problem, seconds, workers)
     fields = {"bounds": dict(answer.bounds), "note": answer.note, "seconds": time.monotonic() - start}
@@ -266,7 +270,7 @@ def _cells(results: Mapping[str, Result]) -> dict[str, Any]:
     values = ours.values or {}
     proven_tiers = sum(values.get(name) == bound for name, bound in ours.bounds.items())
     return {
-        **dict.fromkeys(METHODS, ""),
+        **dict.fromkeys(HEADINGS, ""),
         **{method: format_result(result) for method, result in results.items()},
         "bound": format_placement_bounds(ours),
         "gap": placement_gap(ours),

@@ -8,7 +8,16 @@ from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.snapshot import Snapshot
 
 from .datasets.files import data_folder
-from .methods import WITHOUT_BASELINE_SOLVERS, method_columns, raw_results, run_methods, with_result_cells
+from .methods import (
+    BASELINE_SOLVERS,
+    PEERS,
+    WITHOUT_BASELINE_SOLVERS,
+    method_columns,
+    methods_for,
+    raw_results,
+    run_methods,
+    with_result_cells,
+)
 from .registry import BenchSpec, Column, register
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -40,9 +49,10 @@ def load_trace(nodes: int, shuffle: int | None, gpus: str, pods: int = 0) -> Sna
 def measure(
     nodes: int, pods: int, shuffle: int | None, gpus: str, seconds: float, rivals: bool
 ) -> dict[str, Any]:
-    """Solve a part of the trace with kubestow and greedy, and with the baseline solvers if `rivals`."""
+    """Solve a part of the trace with kubestow, greedy and the peers, and the baseline solvers if `rivals`."""
     snapshot = load_trace(nodes, shuffle, gpus, pods)
-    results = run_methods(snapshot, seconds, None if rivals else WITHOUT_BASELINE_SOLVERS)
+    methods = methods_for(snapshot) if rivals else WITHOUT_BASELINE_SOLVERS
+    results = run_methods(snapshot, seconds, [*methods, *(PEERS if gpus == "summed" else ())])
     return {"order": "none" if shuffle is None else str(shuffle), **raw_results(results)}
 
 
@@ -75,7 +85,12 @@ last row is the unmodified trace. *GPUs* are [summed per node, or devices](input
 
 Three direct models run on the second row only, so their other cells are empty: CP-SAT with a Boolean per pod
 and node, CP-SAT with counts of equivalent pods, and an integer program in HiGHS. They get the same time and
-2 threads, and their plans are replayed.""",
+2 threads, and their plans are replayed.
+
+Meta's [Rebalancer](https://pypi.org/project/rebalancer/) runs on the rows with summed GPUs, and needs
+Python 3.12. It gets the same CPU time: twice the time limit, on one core. It has the best settings that we
+found: a start with the smallest pods first, fast single moves, swaps and chains, and a goal that prefers to
+leave large pods pending. Its plans are replayed too.""",
         cases=(
             case(76, 1, 30.0),
             case(304, 1, 30.0, rivals=True),
@@ -94,7 +109,7 @@ and node, CP-SAT with counts of equivalent pods, and an integer program in HiGHS
             Column("shuffle", "{order}"),
             Column("GPUs", "{gpus}"),
             Column("time, s", "{seconds:g}"),
-            *method_columns(),
+            *method_columns(("ours", *PEERS, *BASELINE_SOLVERS, "greedy")),
         ),
     )
 )

@@ -2,6 +2,7 @@
 
 import importlib
 import json
+from importlib.util import find_spec
 from itertools import product
 from pathlib import Path
 from types import SimpleNamespace
@@ -61,6 +62,23 @@ def test_unsupported_constraint_is_noted():
     with_affinity = cluster(node("a"), pod("p").req(cpu="1").label(app="p").anti("hostname"))
     result = module("methods").run_methods(with_affinity, 5, ["booleans"])["booleans"]
     assert (result.values, result.note) == (None, "no affinity")
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not find_spec("rebalancer"), reason="rebalancer is not installed")
+def test_rebalancer_improves_its_start_to_a_valid_plan():
+    """The start puts the small pods on both nodes, so a large one fits only after a move."""
+    nodes = node("a", cpu="4"), node("b", cpu="4")
+    snapshot = cluster(*nodes, pod("small").req(cpu="1").times(2), pod("large").req(cpu="4").times(2))
+    result = module("methods").run_methods(snapshot, 5, ["rebalancer"], workers=1)["rebalancer"]
+    assert (module("methods").format_result(result), result.note) == ("3", "")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ROUNDS)
+def test_rebalancer_refuses_rounds_with_more_than_capacities(name):
+    result = module("methods").run_methods(ROUNDS[name](), 1, ["rebalancer"])["rebalancer"]
+    assert (result.values, result.note) == (None, "only capacities are modelled")
 
 
 @pytest.mark.slow
