@@ -2,44 +2,52 @@
 
 import argparse
 import os
+import resource
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from math import isnan, nan
 from pathlib import Path
+from statistics import median
 from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
 
-import kubestow as ks
 from kubestow.runtime.output_file import write_file
 
-_SMALL_NODES: Final = 6
+from .features_inputs import SMALL_NODES, generate
+
 # Only rounds have a work limit. A planner that uses up its time limit shows only by how much it exceeds it.
 _LIMITS: Final = {
     "work": "--work-limit=0.2 --workers=1",
     "work_keywords": "work_limit=0.2, workers=1",
-    "limit": "--time-limit=2 --workers=1",
-    "keywords": "time_limit=2, workers=1",
+    "limit": "--time-limit=1 --workers=1",
+    "keywords": "time_limit=1, workers=1",
 }
+_PLAN: Final = "solve {file} --scheduler=greedy -o json > plan-{nodes}.json"
 
 
 class Feature(NamedTuple):
-    """A command and its Python call, if it has one, as templates over the fields of `_generate`.
+    """A command and its Python call, if it has one, as templates over the fields of `generate`.
 
     Both run on a fleet of a `shape`; the call finds it loaded as `cluster`. Its large input has `scale` times
-    the usual nodes. With `reads_plan`, `plan.json` has greedy's plan.
+    the usual nodes. With a `scale` of 0 the command has no input, and gets the median of its `repeats`.
+    The command `setup` runs before, untimed.
     """
 
     command: str
     call: str = ""
     shape: str = "saas"
     scale: int = 1
-    reads_plan: bool = False
+    setup: str = ""
+    repeats: int = 1
 
 
 FEATURES: Final = {
-    "snapshot": Feature("snapshot {file} -o saved.json --force", "ks.load({file!r})", scale=10),
+    "start-up": Feature("solve", scale=0, repeats=7),
+    "version": Feature("version", scale=0),
+    "instances": Feature("instances", scale=0),
+    "snapshot": Feature("snapshot {file} -o saved-{nodes}.json", "ks.load({file!r})", scale=10),
     "greedy": Feature("solve {file} --scheduler=greedy", "ks.greedy(cluster)", scale=10),
     "greedy-stateful": Feature("solve {file} --scheduler=greedy", "ks.greedy(cluster)", "stateful", 10),
     "greedy-wide": Feature("solve {file} --scheduler=greedy -o wide", scale=10),
@@ -66,12 +74,19 @@ FEATURES: Final = {
     "rebalance": Feature(
         "rebalance {file} --goal=free-nodes {limit}", "ks.rebalance(cluster, 'free-nodes', {keywords})"
     ),
-    "check": Feature("check plan.json {file}", "ks.check('plan.json', cluster)", reads_plan=True),
-    "apply-plan": Feature("apply-plan plan.json", reads_plan=True),
-    "report": Feature("report plan.json --instance={file} -o report.html", reads_plan=True),
+    "check": Feature("check plan-{nodes}.json {file}", "ks.check('plan-{nodes}.json', cluster)", setup=_PLAN),
+    "apply-plan": Feature("apply-plan plan-{nodes}.json", setup=_PLAN),
+    "report": Feature("report plan-{nodes}.json --instance={file} -o report-{nodes}.html", setup=_PLAN),
     "exporter": Feature("exporter {file} --once {limit}"),
     "study": Feature("study {file} {work}"),
     "simulate": Feature("simulate {scenario}", "ks.simulate({scenario!r})"),
+    "study-report": Feature(
+        "study-report results-{nodes}",
+        setup="study ../study-{nodes}.json --into=results-{nodes} --rows=csv --workers=1",
+    ),
+    "regress": Feature("regress check suite-{nodes}", setup="regress init suite-{nodes} {file} {work}"),
+    "queue": Feature("queue ../script-{nodes}.json", scale=10),
+    "hints": Feature("hints ../cases-{nodes}.jsonl", scale=10),
 }
 
 
@@ -83,14 +98,19 @@ def main(arguments: Sequence[str]) -> None:
         "--nodes", type=int, default=60, help="of the large input, which cheap features multiply; default: 60"
     )
     parser.add_argument("--quick", action="store_true", help="run only the small input, as a smoke test")
-    parser.add_argument("--against", type=Path, metavar="DIR", help="also measure DIR/kubestow")
+    parser.add_argument(
+        "--against", type=Path, metavar="DIR", help="also measure the checkout DIR, or DIR/kubestow"
+    )
     options = parser.parse_args(arguments)
-    if options.against and not (options.against / "kubestow" / "__init__.py").is_file():
-        parser.error(f"--against: {options.against} has no checkout named kubestow; pass its parent")
+    against = options.against
+    if against and (against / "kubestow").is_dir():
+        against /= "kubestow"
+    if against and not (against / "__main__.py").is_file():
+        parser.error(f"--against: {options.against} is no checkout of kubestow, and contains none")
     if unknown := [name for name in options.names if name not in FEATURES]:
         parser.error(f"no feature {unknown[0]!r}; there are {', '.join(FEATURES)}")
     has_failed = False
-    rows = measure(options.names or list(FEATURES), None if options.quick else options.nodes, options.against)
+    rows = measure(options.names or list(FEATURES), None if options.quick else options.nodes, against)
     for label, seconds in rows:
         figures = " -> ".join("none" if isnan(each) else f"{each:.2f}" for each in seconds)
         ratio = f"  ratio {seconds[1] / seconds[0]:.2f}" if len(seconds) > 1 and seconds[0] > 0 else ""
@@ -108,44 +128,45 @@ def measure(
     The checkouts take turns at each row, because a machine's speed changes within minutes.
     """
     with TemporaryDirectory() as folder, ExitStack() as stack:
-        parents = [against.resolve(), None] if against else [None]
-        checkouts = [_Checkout(parent, Path(folder, str(k)), stack) for k, parent in enumerate(parents)]
+        roots = [against.resolve(), None] if against else [None]
+        checkouts = [_Checkout(root, Path(folder, str(k)), stack) for k, root in enumerate(roots)]
+        for checkout in checkouts if nodes else ():
+            checkout.run("--compile")  # or else one row would pay for it
         for name in names:
             feature = FEATURES[name]
-            for size in (_SMALL_NODES, nodes * feature.scale) if nodes else (_SMALL_NODES,):
-                fields = _generate(Path(folder), feature.shape, size)
+            if not feature.scale:
+                turns = [[each.run(feature.command) for each in checkouts] for _ in range(feature.repeats)]
+                yield f"{name:<28}  command", [median(seconds) for seconds in zip(*turns, strict=True)]
+                continue
+            for size in (SMALL_NODES, nodes * feature.scale) if nodes else (SMALL_NODES,):
+                fields = _LIMITS | generate(Path(folder), feature.shape, size)
                 label = f"{name:<16}{size:>6} nodes"
                 yield f"{label}  command", [each.time_command(feature, fields) for each in checkouts]
                 if feature.call:
                     yield f"{label}  Python ", [each.time_call(feature, fields) for each in checkouts]
 
 
-def _generate(folder: Path, shape: str, nodes: int) -> dict[str, object]:
-    """Write a fleet unless it exists, and return the fields of a `Feature`'s templates."""
-    file = folder / f"{shape}-{nodes}.json"
-    if not file.exists():
-        arguments = "generate", "fleet", f"--nodes={nodes}", f"--set=shape={shape}", "-q", "-o", str(file)
-        subprocess.run([sys.executable, "-P", "-m", ks.__name__, *arguments], check=True, capture_output=True)
-    snapshot = ks.load(file).snapshot
-    return _LIMITS | {
-        "file": f"../{file.name}",
-        "nodes": nodes,
-        "pod": next(pod.key for pod in snapshot.pods if not pod.spec.node_name),
-        "node": snapshot.nodes[0].name,
-        "scenario": "rolling-update" if nodes == _SMALL_NODES else "zone-outage",
-    }
-
-
 class _Checkout:
-    """Runs the kubestow in the folder `parent`, or else the installed one, in its own working `folder`."""
+    """Runs the checkout at `root`, or else the installed kubestow, in its own working `folder`.
 
-    def __init__(self, parent: Path | None, folder: Path, stack: ExitStack) -> None:
+    A checkout runs in its `.venv` if it has one.
+    """
+
+    def __init__(self, root: Path | None, folder: Path, stack: ExitStack) -> None:
         folder.mkdir()
-        self._folder = folder
-        self._environment = {**os.environ, "PYTHONPATH": str(parent)} if parent else None
+        self._folder, self._python = folder, Path(sys.executable)
+        self._prepared: set[str] = set()
+        # Users run with cached bytecode.
+        self._environment = {k: v for k, v in os.environ.items() if k != "PYTHONDONTWRITEBYTECODE"}
+        if root and (own_python := root / ".venv" / "bin" / "python").exists():
+            self._python = own_python
+            self._environment.pop("PYTHONPATH", None)
+        elif root:
+            (folder / "kubestow").symlink_to(root)
+            self._environment["PYTHONPATH"] = str(folder)
         self._worker = stack.enter_context(
             subprocess.Popen(
-                [sys.executable, "-P", str(Path(__file__).with_name("features_worker.py"))],
+                [self._python, "-P", Path(__file__).with_name("features_worker.py")],
                 cwd=folder,
                 env=self._environment,
                 stdin=subprocess.PIPE,
@@ -156,33 +177,37 @@ class _Checkout:
 
     def time_command(self, feature: Feature, fields: Mapping[str, object]) -> float:
         """Return the seconds of a command, including its start."""
-        if feature.reads_plan:
-            self._run(f"solve {fields['file']} --scheduler=greedy -o json", self._folder / "plan.json")
-        return self._run(feature.command.format_map(fields), self._folder / "output")
+        if (setup := feature.setup.format_map(fields)) and setup not in self._prepared:
+            self._prepared.add(setup)
+            self.run(setup)
+        return self.run(feature.command.format_map(fields))
 
     def time_call(self, feature: Feature, fields: Mapping[str, object]) -> float:
         """Return the seconds of a call. On the small input it runs twice, so that imports do not count."""
-        for _ in range(2 if fields["nodes"] == _SMALL_NODES else 1):
+        for _ in range(2 if fields["nodes"] == SMALL_NODES else 1):
             self._evaluate(f"cluster = ks.load({fields['file']!r})")
             seconds = self._evaluate(feature.call.format_map(fields))
         return seconds
 
-    def _run(self, arguments: str, output: Path) -> float:
-        before = os.times()
+    def run(self, command: str) -> float:
+        """Return the seconds of a command, which may end in `> FILE`."""
+        arguments, _, output = command.partition(" > ")
+        before = resource.getrusage(resource.RUSAGE_CHILDREN)
         done = subprocess.run(
-            [sys.executable, "-P", "-m", "kubestow", *arguments.split()],
+            [self._python, "-P", "-m", "kubestow", *arguments.split()],
             cwd=self._folder,
             env=self._environment,
             capture_output=True,
             text=True,
             check=False,
         )
-        after = os.times()
-        write_file(output, done.stdout)
+        after = resource.getrusage(resource.RUSAGE_CHILDREN)
+        if output:
+            write_file(self._folder / output, done.stdout)
         if done.returncode not in (0, 1):  # 1 is a negative result
             print(f"{arguments}: {done.stderr.strip()}", file=sys.stderr)
             return nan
-        return after.children_user + after.children_system - before.children_user - before.children_system
+        return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
     def _evaluate(self, statement: str) -> float:
         assert self._worker.stdout is not None

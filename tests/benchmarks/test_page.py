@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import kubestow
+from kubestow.cli import main
 
 ROOT = Path(kubestow.__file__).parent
 
@@ -219,16 +220,21 @@ def test_gaps_row_compares_with_greedy_at_the_first_difference(benchmarks, insta
 
 @pytest.mark.slow
 def test_features_are_timed_in_both_checkouts(benchmarks, tmp_path):
-    package, log = tmp_path / "kubestow", tmp_path / "log"
+    package, log = tmp_path / "any-name", tmp_path / "log"
     package.mkdir()
     (package / "__init__.py").touch()
     (package / "__main__.py").write_text(f"import sys; print(sys.argv[1], file=open({str(log)!r}, 'a'))")
-    rows = importlib.import_module("benchmarks.features").measure(["greedy"], None, tmp_path)
+    rows = importlib.import_module("benchmarks.features").measure(["greedy"], None, package)
     (_, command), (_, (missing_call, call)) = rows
     assert log.read_text().split() == ["solve"]
     assert command[1] > 0
     assert call > 0
     assert math.isnan(missing_call)
+
+
+def test_every_command_has_a_feature_row(benchmarks):
+    features = importlib.import_module("benchmarks.features").FEATURES
+    assert {feature.command.split()[0] for feature in features.values()} == set(main.commands)
 
 
 @pytest.mark.slow
