@@ -50,7 +50,7 @@ def _node(name: str) -> dict[str, Any]:
 
 
 def _hint_case(pod: dict[str, Any]) -> dict[str, Any]:
-    event = {"old": None, "new": _node("new"), "objects": []}
+    event: dict[str, Any] = {"old": None, "new": _node("new"), "objects": []}
     return {"id": pod["metadata"]["name"], "plugin": "NodeResourcesFit", "pod": pod, **event}
 
 

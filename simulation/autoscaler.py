@@ -368,7 +368,7 @@ def _pending_pods(state: State, pods: Sequence[int], templates: Ints) -> Pending
     for i in pods:
         by_class.setdefault(cluster.pods[i].cls, []).append(i)
     allowed = np.zeros((len(by_class), cluster.n_nodes), dtype=np.bool_)
-    demand = np.zeros((len(by_class), len(cluster.resources) + 1), dtype=cluster.dtype)
+    demand: Ints = np.zeros((len(by_class), len(cluster.resources) + 1), dtype=cluster.dtype)
     for c, (i, *_) in enumerate(by_class.values()):
         for n in templates.tolist():
             allowed[c, n] = framework_for(cluster, i).filter_node(state, i, n, TALLIED_FILTERS).ok

@@ -19,7 +19,8 @@ from ..packing.aggregate.dimensions import capacity_tables
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
-    from .limits import Floats, PurchaseLimits
+    from ...solver.backends.lp import Floats
+    from .limits import PurchaseLimits
     from .sample import OfferSample
     from .trial import Counts
 

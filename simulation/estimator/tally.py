@@ -102,7 +102,9 @@ class Tally:
         for n in self._existing:
             self._count_running_pods((n, 0))
 
-    def _new_counter(self, key: str, domains: NDArray[np.int32], running: Ints, classes: Ints) -> _Counter:
+    def _new_counter(
+        self, key: str, domains: NDArray[np.int32], running: Ints, classes: Ints | Bools
+    ) -> _Counter:
         """Add a counter of the pods that run on each node, and of the classes whose entry is not zero."""
         per_node = has_domain_per_node(self._state.cluster, key, self._templates)
         counter = _Counter(domains.tolist(), running.tolist(), per_node)
