@@ -1,18 +1,16 @@
 """Shorten the imports of the command line, which take longer than a small round.
 
 Some modules of our dependencies get stand-ins for what they import. CP-SAT's Python layer needs pandas only
-for its `Series` methods, and pydantic needs `importlib.metadata` only to find plugins. pydantic's dataclasses
-and PyYAML's pattern are compiled on first use.
+for its `Series` methods, and pydantic needs `importlib.metadata` only to find plugins. PyYAML's pattern is
+compiled on first use.
 """
 
 from __future__ import annotations
 
 import builtins
-import dataclasses
 import re
 import sys
-import typing
-from functools import lru_cache, partial
+from functools import partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from os.path import isfile
@@ -20,18 +18,8 @@ from types import ModuleType, SimpleNamespace
 from typing import Any, Final
 
 from kubestow.models.deferred import DeferredModule
-from kubestow.models.lazy_dataclass import dataclass
 
-_IMPORTERS: Final = (
-    "annotated_types",
-    "ortools.sat.python.cp_model",
-    "pydantic._internal._decorators",
-    "pydantic.functional_serializers",
-    "pydantic.functional_validators",
-    "pydantic.plugin._loader",
-    "pydantic.types",
-    "yaml.reader",
-)
+_IMPORTERS: Final = ("ortools.sat.python.cp_model", "pydantic.plugin._loader", "yaml.reader")
 
 
 def _entry_points(**selection: Any) -> Any:
@@ -43,8 +31,6 @@ def _import(name: str, scope: Any = None, local_scope: Any = None, names: Any = 
         return SimpleNamespace(Index=object, Series=object)
     if (name, names) == ("importlib.metadata", ("entry_points",)):
         return SimpleNamespace(entry_points=_entry_points)
-    if name == "dataclasses":
-        return SimpleNamespace(**vars(dataclasses) | {"dataclass": dataclass})
     if name == "re" and scope["__name__"] == "yaml.reader":  # its one pattern is slow, and libyaml needs none
         return SimpleNamespace(compile=lambda pattern: SimpleNamespace(search=partial(re.search, pattern)))
     return __import__(name, scope, local_scope, names, level)
@@ -73,6 +59,4 @@ class _Finder:
 
 def defer_slow_imports() -> None:
     """Install the import hook. It is for kubestow's own processes, not for programs that import it."""
-    # Before Python 3.14, each NamedTuple and TypedDict compiles its annotations, most of which recur.
-    vars(typing)["compile"] = lru_cache(maxsize=1024)(compile)
     sys.meta_path.insert(0, _Finder())

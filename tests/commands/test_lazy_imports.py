@@ -39,14 +39,11 @@ def test_small_round_imports_no_unused_feature():
 
 
 @pytest.mark.slow
-def test_dependencies_with_stand_ins_still_work():
+def test_yaml_reader_still_refuses_control_characters():
     code = """
-import annotated_types, pickle, pydantic, pytest, typing, yaml
-with pytest.raises(yaml.reader.ReaderError):
+import pytest, yaml
+with pytest.raises(yaml.reader.ReaderError) as error:
     yaml.load("a: \\x00", yaml.SafeLoader)
-limit = annotated_types.Ge(1)
-with pytest.raises(pydantic.ValidationError):
-    pydantic.TypeAdapter(typing.Annotated[int, limit]).validate_python(0)
-print(limit, pickle.loads(pickle.dumps(limit)) == limit, hash(pydantic.Strict()) == hash(pydantic.Strict()))
+print(error.value.reason)
 """
-    assert run_after_solve(code) == "Ge(ge=1) True True"
+    assert run_after_solve(code) == "special characters are not allowed"
