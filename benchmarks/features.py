@@ -183,11 +183,12 @@ class _Checkout:
         return self.run(feature.command.format_map(fields))
 
     def time_call(self, feature: Feature, fields: Mapping[str, object]) -> float:
-        """Return the seconds of a call. On the small input it runs twice, so that imports do not count."""
-        for _ in range(2 if fields["nodes"] == SMALL_NODES else 1):
+        """Return the seconds of a call; on the small input the best of three, to omit one-time costs."""
+        seconds = []
+        for _ in range(3 if fields["nodes"] == SMALL_NODES else 1):
             self._evaluate(f"cluster = ks.load({fields['file']!r})")
-            seconds = self._evaluate(feature.call.format_map(fields))
-        return seconds
+            seconds.append(self._evaluate(feature.call.format_map(fields)))
+        return min(seconds)
 
     def run(self, command: str) -> float:
         """Return the seconds of a command, which may end in `> FILE`."""
