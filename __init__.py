@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from .planners.policies.device_views import device_requests, devices, devices_after
     from .simulation.reserve import ReservePlugin
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 __all__ = [
     "Advice",
