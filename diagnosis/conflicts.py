@@ -187,5 +187,7 @@ class Conflicts:
 
 
 def _contradicts(core: Sequence[Reason], cause: PendingCause) -> bool:
-    blamed = _BLAMED_KINDS.get(cause.fact.rule) if cause.fact else None
-    return bool(core and blamed and blamed.isdisjoint(each.kind for each in core))
+    if not core or cause.fact is None or cause.fact.rule not in _BLAMED_KINDS:
+        return False
+    blamed = {kind for each in cause.fact.tree() for kind in _BLAMED_KINDS.get(each.rule, ())}
+    return blamed.isdisjoint(each.kind for each in core)

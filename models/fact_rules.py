@@ -14,6 +14,7 @@ FactRule = Literal[
     "volume-nodes",
     "free-volume-nodes",
     "claim-nodes",
+    "allowed-nodes",
     # Before any node is tried
     "queue",
     "no-flavor",
@@ -129,6 +130,8 @@ FactRule = Literal[
     "protected-pod",
     "violation-limit",
     "eviction-limit",
+    "queue-policy",
+    "fragmented",
     "claim-elsewhere",
     "tainted-device",
     "idle-claim",
@@ -141,6 +144,8 @@ FactRule = Literal[
     "idle-devices",
     "other-devices",
     "conflict",
+    "further-cause",
+    "after-preemption",
     # Other pods
     "spread",
     "min-domains",

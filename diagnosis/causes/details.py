@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -18,8 +19,10 @@ from ...models.pending import MAX_NAMES, CauseDetails, GangSize, Holder, NoPreem
 from .claims import device_facts, device_supplies
 from .facts import fact
 from .gangs import StuckMember, member_copies, stuck_member
-from .guards import Guards
+from .guards import guard_against
 from .pod_filters import PodFilters, filters_of
+from .retry import Retry
+from .retry_budget import BudgetSpentError
 from .scopes import names_its_node
 from .shortages import resource_supplies
 from .supply import Supply, nearest_node
@@ -299,5 +302,7 @@ def no_preemption(state: State, details: CauseDetails) -> NoPreemption | None:
     for n, victims in lower.items():
         freed = np.sum([cluster.pods[j].usage for j in victims], axis=0)
         if (demand <= cluster.allocatable[:, n] - state.requested[:, n] + freed)[demand > 0].all():
-            return Guards(state).against(i)
+            with suppress(BudgetSpentError):
+                return guard_against(Retry(state), i)
+            return None
     return NoPreemption(reason="too-little", priority=info.priority)

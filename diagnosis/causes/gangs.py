@@ -1,16 +1,19 @@
 """Find the rule that a pod group cannot meet, and the member at which it stops fitting.
 
-The members are placed one by one, once in each likely domain. That shows an obstacle, and proves nothing.
+For that member, the group is placed one by one in each likely domain. That shows an obstacle, and proves
+nothing.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from contextlib import suppress
+from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
+from ...framework.definitions import names
 from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.rules.composites import ancestors_of, job_of
 from ...framework.rules.groups import group_of
@@ -18,15 +21,18 @@ from ...models.pending import MAX_NAMES, PartialGang
 from ...outcomes.measures.group_preferences import fitting_copies
 from .claims import shared_claims
 from .facts import RootCause, fact
+from .gang_start import likeliest_domains
+from .lift import Lift
 from .missing import missing_topology_label, unlabelled_nodes
+from .retry_budget import BudgetSpentError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
-    from ...framework.index.cluster import Cluster
     from ...framework.rules.groups import Group
     from ...framework.state.state import State
+    from .retry import Retry
 
 _MAX_PLACEMENTS: Final = 128
 
@@ -45,49 +51,35 @@ def member_copies(state: State, i: int, group: Group, nodes: Bools) -> Ints:
     return np.minimum(fitting_copies(state, resource_demand(state.cluster, i)), len(group.members)) * nodes
 
 
-def group_cause(state: State, i: int, group: Group, eligible: Bools) -> RootCause:
-    """Return the cause of a member that fits alone. A rule is named if the nodes have capacity without it."""
-    cluster = state.cluster
-    name = (job_of(cluster, i) or group).key
-    keys = [key for each in (group, *ancestors_of(cluster, group)) for key in each.topology_keys]
-    copies = member_copies(state, i, group, eligible)
-    constraints = dict.fromkeys(keys, f"topology constraint of pod group {name}")
-    if label := missing_topology_label(cluster, constraints, eligible):
+def group_cause(retry: Retry, i: int, group: Group, eligible: Bools) -> RootCause:
+    """Return the cause of a member that fits alone."""
+    name = (job_of(retry.cluster, i) or group).key
+    constraints = dict.fromkeys(_topology_keys(retry, group), f"topology constraint of pod group {name}")
+    if label := missing_topology_label(retry.cluster, constraints, eligible):
         return RootCause("nodes", label)
-    as_large = sum(cluster.pods[j].request == cluster.pods[i].request for j in group.pending)
-    if copies.sum() >= min(group.quorum - len(group.running), as_large):
-        if keys:
-            also = [unlabelled_nodes(cluster, key, copies > 0) for key in keys]
-            return RootCause("gang", fact("gang-topology", name, also=also, key=" and one ".join(keys)))
-        if claims := shared_claims(cluster, i, group.members):
+    return group_rule(retry, i, group, eligible) or RootCause("gang", fact("gang", name))
+
+
+def group_rule(retry: Retry, i: int, group: Group, eligible: Bools) -> RootCause | None:
+    """Return the topology constraint or the shared claim without which the group of pod i would start."""
+    cluster, keys = retry.cluster, _topology_keys(retry, group)
+    name = (job_of(cluster, i) or group).key
+    with suppress(BudgetSpentError):
+        for lifted in dict.fromkeys([*((key,) for key in keys), keys] if keys else ()):
+            if retry.helps(i, Lift(topology_keys=frozenset(lifted))):
+                usable = member_copies(retry.state, i, group, eligible) > 0
+                also = [unlabelled_nodes(cluster, key, usable) for key in lifted]
+                return RootCause("gang", fact("gang-topology", name, also=also, key=" and one ".join(lifted)))
+        claims = shared_claims(cluster, i, group.members)
+        without_claims = Lift(filters=frozenset({names.DYNAMIC_RESOURCES}))
+        if claims and retry.nodes_alone(i, Lift()).any() and retry.helps(i, without_claims):
             return RootCause("gang", fact("gang-devices", name, claim=claims))
-    return RootCause("gang", fact("gang", name))
-
-
-def domain_cause(cluster: Cluster, i: int, eligible: Bools) -> RootCause | None:
-    """Return the cause of a member whose group would fit on the `eligible` nodes, but in no empty domain."""
-    group, demand = group_of(cluster, i), resource_demand(cluster, i)
-    if group is None or demand is None or group.running:
-        return None
-    copies = cluster.allowed_pods * eligible
-    for r in np.flatnonzero(demand).tolist():
-        copies = np.minimum(copies, cluster.allocatable[r] // demand[r])
-    n_others = sum(cluster.pods[j].request != cluster.pods[i].request for j in group.pending)
-    for key in group.topology_keys:
-        ids = cluster.domains(key).ids
-        by_domain = np.bincount(ids[ids >= 0], copies[ids >= 0])
-        if by_domain.max(initial=0) < group.quorum - n_others <= by_domain.sum():
-            return RootCause("gang", fact("gang-topology", (job_of(cluster, i) or group).key, key=key))
     return None
 
 
-def may_start(state: State, i: int, fitting: Bools) -> bool:
-    """Whether an attempt to place the group of pod i reaches its quorum, and adds a member."""
-    group = group_of(state.cluster, i)
-    if group is None or len(group.pending) > _MAX_PLACEMENTS:
-        return False
-    stuck, n_placed = stuck_member(state, i, fitting, None), sum(state.node_of[list(group.members)] >= 0)
-    return stuck is None or stuck.beside.members >= max(group.quorum, n_placed + 1)
+def _topology_keys(retry: Retry, group: Group) -> tuple[str, ...]:
+    groups = (group, *ancestors_of(retry.cluster, group))
+    return tuple(dict.fromkeys(key for each in groups for key in each.topology_keys))
 
 
 def stuck_member(state: State, i: int, fitting: Bools, among: Bools | None) -> StuckMember | None:
@@ -95,19 +87,14 @@ def stuck_member(state: State, i: int, fitting: Bools, among: Bools | None) -> S
     cluster, group = state.cluster, group_of(state.cluster, i)
     if group is None or not 0 < len(group.pending) <= _MAX_PLACEMENTS:
         return None
-    domains = defaultdict(list)
-    for n, node in enumerate(cluster.nodes):
-        labels = node.metadata.labels
-        if all(key in labels for key in group.topology_keys):
-            domains[",".join(f"{key}={labels[key]}" for key in group.topology_keys)].append(n)
     running = [j for j in group.members if state.node_of[j] >= 0]
-    hosts = set(state.node_of[running].tolist())
-    copies = member_copies(state, i, group, fitting)
-    allowed = (name for name, numbers in domains.items() if hosts.issubset(numbers))
-    likeliest = sorted(allowed, key=lambda name: (-copies[domains[name]].sum(), -len(domains[name])))
+    merit = member_copies(state, i, group, fitting) * cluster.n_nodes + 1  # among equals, the largest
+    domains = likeliest_domains(state, group, group.topology_keys, merit)
     attempts = []
-    for name in likeliest[: _MAX_PLACEMENTS // len(group.pending)]:
-        nodes = np.isin(np.arange(cluster.n_nodes), domains[name]) & (True if among is None else among)
+    for domain in islice(domains, _MAX_PLACEMENTS // len(group.pending)):
+        labels = cluster.nodes[int(domain.argmax())].metadata.labels
+        name = ",".join(f"{key}={labels[key]}" for key in group.topology_keys)
+        nodes = domain if among is None else domain & among
         if (attempt := _attempt(state.copy(), group, running, name, nodes)) is None:
             return None
         attempts.append(attempt)
@@ -124,9 +111,9 @@ def _attempt(
         framework = framework_for(cluster, j)
         feasible = framework.bindable(state, j)
         if not len(feasible := feasible[nodes[feasible]]):
-            names = tuple(cluster.pods[v].key for v in running[:MAX_NAMES])
+            keys = tuple(cluster.pods[v].key for v in running[:MAX_NAMES])
             named = group if domain else job_of(cluster, j) or group
-            beside = PartialGang(group=named.key, members=len(running) + k, domain=domain, running=names)
+            beside = PartialGang(group=named.key, members=len(running) + k, domain=domain, running=keys)
             return StuckMember(j, state, nodes, beside)
         state.place(j, int(feasible[0]), framework.reserve(state, j, int(feasible[0])))
     return None

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ...framework.cycle.equivalent_pods import equivalence_key
 from ...models.pending import PendingCause
 from .details import details_of
+from .retry import Retry
 from .root_cause import root_cause
 
 if TYPE_CHECKING:
@@ -24,9 +25,14 @@ _WITH_AMOUNTS: Final = ("size", "capacity", "pinned")
 _WITH_DETAILS: Final = (*_WITH_AMOUNTS, "constraint", "gang", "order")
 
 
-def root_causes(state: State, pods: Iterable[int], among: Bools | None = None) -> dict[int, RootCause]:
-    """Return the `root_cause` of each pod, computed once for equivalent pods."""
-    cluster = state.cluster
+def root_causes(
+    state: State, pods: Iterable[int], among: Bools | None = None, retry: Retry | None = None
+) -> dict[int, RootCause]:
+    """Return the `root_cause` of each pod, computed once for equivalent pods.
+
+    For the replacements of moved pods, `among` is the mask of the nodes that are not being emptied.
+    """
+    cluster, retry = state.cluster, retry or Retry(state, among)
     shared: dict[Hashable, RootCause] = {}
     causes = {}
     for i in pods:
@@ -36,7 +42,7 @@ def root_causes(state: State, pods: Iterable[int], among: Bools | None = None) -
         cause = shared.get(key) or shared.get(class_key)
         # Gates and the names of objects may differ within a class.
         if cause is None or cause.kind == "held" or _names_own_objects(cause):
-            cause = root_cause(cluster, state, i, among)
+            cause = root_cause(cluster, state, i, retry)
             # A rejection may be about the pod's own ResourceClaims.
             shared[class_key if cause.kind == "rejected" else key] = cause
         causes[i] = cause

@@ -11,10 +11,12 @@ from ...framework.definitions import names
 from ...framework.index.caches import Dependency, cached
 from ...framework.plugins import FACTORIES
 from ...framework.plugins.base import StaticFilter
+from ...framework.plugins.pod_topology_spread import PodTopologySpread
 from .claims import tie_of
+from .lift import NOTHING
 
 if TYPE_CHECKING:
-    from collections.abc import Container
+    from collections.abc import Container, Iterable
 
     from ...framework.cycle.cycle_state import CycleState
     from ...framework.definitions.arrays import Bools
@@ -22,6 +24,7 @@ if TYPE_CHECKING:
     from ...framework.index.shortfalls import Shortfall
     from ...framework.plugins.base import FilterPlugin
     from ...framework.state.state import State
+    from .lift import Lift
 
 TAINT_FILTERS: Final = (names.NODE_UNSCHEDULABLE, names.TAINT_TOLERATION)
 """The filters through which an issue keeps pods off a node."""
@@ -34,11 +37,11 @@ _OTHER_STATIC_FILTERS: Final = tuple(
 # Filters whose verdict does not depend on other pods, in the order in which they are applied.
 PERMANENT_FILTERS: Final = (*VOLUME_FILTERS, *_OTHER_STATIC_FILTERS, *TAINT_FILTERS)
 _ORDER: Final = (*PERMANENT_FILTERS, names.NODE_RESOURCES_FIT)
-_RULES_BETWEEN_PODS: Final = (names.NODE_PORTS, names.INTER_POD_AFFINITY)
+CAPACITY_FILTERS: Final = (names.NODE_RESOURCES_FIT, names.DYNAMIC_RESOURCES)
 
 
 class PodFilters:
-    """The active filters of a pod in a state, which must not change. Do not modify the masks.
+    """The filters of a pod that are not lifted, in a state that must not change. Do not modify the masks.
 
     Attributes
     ----------
@@ -46,6 +49,8 @@ class PodFilters:
         The PreFilter result of each filter.
     permanent, transient : list of FilterPlugin
         Those of `PERMANENT_FILTERS`, and the others.
+    rules : list of FilterPlugin
+        The transient ones that are not about capacity.
     among : bool[N]
         The nodes to consider. For the replacement of a moved pod, those that are not being emptied.
     suitable, eligible : bool[N]
@@ -54,10 +59,18 @@ class PodFilters:
         The shared claims that confine the pod. No node outside them is `suitable`.
     """
 
-    def __init__(self, state: State, pod: int, cycle: CycleState, among: Bools | None = None) -> None:
-        self.state, self.pod = state, pod
-        self.data = dict(cycle.active_filters)
+    def __init__(
+        self, state: State, pod: int, cycle: CycleState, among: Bools | None = None, lift: Lift = NOTHING
+    ) -> None:
+        self.state, self.pod, self.lift, self._cycle = state, pod, lift, cycle
+        self.data = {plugin: data for plugin, data in cycle.active_filters if plugin.name not in lift.filters}
+        for plugin in list(self.data) if lift.fallbacks or lift.min_domains else ():
+            if isinstance(plugin, PodTopologySpread):
+                data = self.data.pop(plugin)
+                if data := plugin.relaxed(data, pod, fallbacks=lift.fallbacks, min_domains=lift.min_domains):
+                    self.data[plugin] = data
         self.names, self.permanent, self.transient = _order_of(state.cluster, tuple(self.data))
+        self.rules = [plugin for plugin in self.transient if plugin.name not in CAPACITY_FILTERS]
         self._passing: dict[FilterPlugin, Bools] = {}
         self.among = np.ones(state.cluster.n_nodes, dtype=np.bool_) if among is None else among
         self.tie = tie_of(state, pod) if names.DYNAMIC_RESOURCES in self.names else None
@@ -77,22 +90,45 @@ class PodFilters:
             self._passing[plugin] = plugin.passing(self.data[plugin], self.state, self.pod)
         return nodes & self._passing[plugin]
 
-    def last_transient(
-        self, nodes: Bools, only: Container[str | None] | None = None
-    ) -> tuple[FilterPlugin | None, Bools]:
-        """Return any transient filter that removes the last of some nodes, and the nodes before it.
+    def lifted(self, lift: Lift) -> PodFilters:
+        """Return the same pod's filters with another lift."""
+        return PodFilters(self.state, self.pod, self._cycle, self.among, lift)
 
-        A rule between pods that alone removes all goes first, since no free capacity would help.
-        """
-        plugins = [each for each in self.transient if only is None or each.name in only]
-        for plugin in plugins:
-            if plugin.name in _RULES_BETWEEN_PODS and not self.passing(plugin, nodes).any():
-                return plugin, nodes
+    def feasible(self) -> Bools:
+        """Return the nodes that pass all filters."""
+        plugin, nodes = self.narrow(self.transient, self.eligible)
+        return nodes & (plugin is None)
+
+    def narrow(self, plugins: Iterable[FilterPlugin], nodes: Bools) -> tuple[FilterPlugin | None, Bools]:
+        """Apply filters in turn. Return any that removes the last of some nodes, and the nodes before it."""
         for plugin in plugins:
             if not np.count_nonzero(passing := self.passing(plugin, nodes)):
                 return plugin, nodes
             nodes = passing
         return None, nodes
+
+    def last_transient(
+        self, nodes: Bools, only: Container[str | None] | None = None
+    ) -> tuple[FilterPlugin | None, Bools]:
+        """Return the transient filter to blame if some nodes all fail, and the nodes that reach it.
+
+        That is a rule that alone rejects them all, since no free capacity would help. Next comes a filter
+        without which a node passes. Capacity is never blamed if the rules together reject all nodes.
+        """
+        plugins = [each for each in self.transient if only is None or each.name in only]
+        rules = [each for each in self.rules if each in plugins]
+        for plugin in rules:
+            if not self.passing(plugin, nodes).any():
+                return plugin, nodes
+        last, reaching = self.narrow(plugins, nodes)
+        if last is None or not rules:
+            return last, reaching
+        for plugin in dict.fromkeys((last, *plugins)):
+            obstacle, remaining = self.narrow((each for each in plugins if each is not plugin), nodes)
+            if obstacle is None:
+                return plugin, reaching if plugin is last else remaining
+        rule, remaining = self.narrow(rules, nodes)
+        return (rule, remaining) if rule else (last, reaching)
 
     def rejection(self, plugin: FilterPlugin, n: int) -> tuple[str, tuple[Shortfall, ...]]:
         """Return a filter's message for node n, and the requirements that the node does not meet."""
@@ -104,10 +140,18 @@ class PodFilters:
         )
 
 
-def filters_of(state: State, i: int, among: Bools | None = None) -> PodFilters | None:
+def filters_of(state: State, i: int, among: Bools | None = None, lift: Lift = NOTHING) -> PodFilters | None:
     """Return the filters of pod i; None if it is rejected before any node is tried."""
     cycle = framework_for(state.cluster, i).pre_filter(state, i)
-    return PodFilters(state, i, cycle, among) if cycle.rejected is None else None
+    return PodFilters(state, i, cycle, among, lift) if cycle.rejected is None else None
+
+
+def feasible_nodes(state: State, i: int, among: Bools | None, lift: Lift) -> Bools:
+    """Return the nodes to which pod i may be bound, if some rules are lifted."""
+    filters = filters_of(state, i, among, lift)
+    if filters is None or framework_for(state.cluster, i).binding_error(state, i) is not None:
+        return np.zeros(state.cluster.n_nodes, dtype=np.bool_)
+    return filters.feasible()
 
 
 def _rank(plugin: FilterPlugin) -> tuple[bool, int]:

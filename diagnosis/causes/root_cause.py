@@ -3,12 +3,12 @@
 kube-scheduler's message counts each node under the first filter that rejects it, which mixes the real cause
 with nodes that were never candidates. Here the filters narrow the set of nodes in a fixed order: permanent
 rules first, then free capacity, then rules about other pods. The filter that removes the last node is the
-cause.
+cause, unless lifting it does not help (`PodFilters.last_transient`, `Retry`).
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -26,24 +26,19 @@ from ...framework.volumes.storage import storage_of
 from ...models.kubernetes.queueing import UNQUEUED
 from ...models.kubernetes.storage import NO_PROVISIONER, class_of_volume
 from ...models.lifecycle.node_states import CORDONED, FARGATE, is_control_plane, role_of, role_of_mark
-from ...models.lifecycle.owners import Owners, owner_key
 from ...models.pending import MAX_NAMES
-from .claims import requested_devices, unmet_constraint
 from .facts import RootCause, fact
-from .gangs import domain_cause, group_cause
+from .gangs import group_cause, group_rule
 from .missing import (
     missing_labels,
-    missing_topology_label,
-    partial_topology_keys,
-    unlabelled_nodes,
     unmatched_device_request,
-    unmet_fallback,
     unusable_objects,
 )
 from .pod_filters import TAINT_FILTERS, VOLUME_FILTERS, PodFilters
 from .recorded import without_nodes
+from .retry import Retry
 from .scopes import names_its_node, scope_of, selector_of
-from .shortages import shortage
+from .transient import transient_cause
 from .unavailable_nodes import (
     bootstrap_facts,
     issue_facts,
@@ -64,27 +59,13 @@ if TYPE_CHECKING:
     from ...models.fact_rules import FactRule
     from ...models.pending import Fact
 
-# The rule of each filter that depends on other pods, and the special rules that a shortfall's fact marks.
-_CONSTRAINTS: Final[dict[str, FactRule]] = {
-    names.POD_TOPOLOGY_SPREAD: "spread",
-    names.INTER_POD_AFFINITY: "anti-affinity",
-    names.NODE_PORTS: "host-port",
-    names.NODE_VOLUME_LIMITS: "absent-driver",
-    names.VOLUME_RESTRICTIONS: "volume-in-use",
-    names.QUEUE_QUOTA: "queue-quota",
-}
-_SPECIAL_CONSTRAINTS: Final[dict[tuple[str, str], FactRule]] = {
-    (names.POD_TOPOLOGY_SPREAD, "minDomains"): "min-domains",
-    (names.INTER_POD_AFFINITY, "selector"): "affinity",
-    (names.NODE_VOLUME_LIMITS, "limit"): "volume-limit",
-}
 
-
-def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = None) -> RootCause:
+def root_cause(cluster: Cluster, state: State, i: int, retry: Retry | None = None) -> RootCause:
     """Return why pod i has no node in a state, such as the last of a round.
 
-    For the replacement of a moved pod, `among` is the mask of the nodes that are not being emptied.
+    The pods of one state share a `retry`, which also has the nodes to consider.
     """
+    retry = retry or Retry(state)
     if held := _held(cluster, i):
         return RootCause("held", held)
     if (n := state.nominated.get(i)) is not None:
@@ -98,14 +79,14 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
         unbound = unbound_claims(cluster, i, IMMEDIATE) if rejection.message == IMMEDIATE else None
         unusable = unbound or next(unusable_objects(cluster, i), None)
         return RootCause("rejected", unusable or fact("message", rejection.message))
-    filters = PodFilters(state, i, cycle, among)
+    filters = PodFilters(state, i, cycle, retry.among)
     if names.DYNAMIC_RESOURCES in filters.names and (request := unmatched_device_request(cluster, i)):
         return RootCause("rejected", request)
     if exceeded := quota_causes(cluster, state, i):
         return RootCause("quota", fact("quota", quota=exceeded[0].what))
     if rejection is not None:
         return RootCause("quota", fact("message", rejection.message))
-    cause = _filtered(filters, cycle.excluded_nodes)
+    cause = _filtered(filters, retry, cycle.excluded_nodes)
     if filters.tie and cause.fact.scope:
         scope = fact("claim-nodes", claim=filters.tie.claims, location=filters.tie.location)
         kind = "pinned" if cause.kind == "capacity" and filters.tie.nodes.sum() == 1 else cause.kind
@@ -113,22 +94,24 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     return cause
 
 
-def _filtered(filters: PodFilters, excluded: Bools | None) -> RootCause:
+def _filtered(filters: PodFilters, retry: Retry, excluded: Bools | None) -> RootCause:
     """Return the cause of a pod that reaches the filters; PreFilter has `excluded` some nodes by name."""
     state, cluster, i = filters.state, filters.state.cluster, filters.pod
     nodes = filters.eligible
     if not np.count_nonzero(nodes):
         return _permanent_cause(filters, excluded)
-    if cause := _transient_cause(filters):
-        cause = (cause.kind == "capacity" and domain_cause(cluster, i, nodes)) or cause
+    group = group_of(cluster, i)
+    if cause := transient_cause(filters, retry):
+        if group and cause.kind == "capacity":
+            cause = group_rule(retry, i, group, nodes) or cause
         also = (*lost_capacity(filters), *_immediate_class(cluster, i))
         return cause.with_facts(*also) if also else cause
     framework = framework_for(cluster, i)
     if state.nominated and not len(framework.filter_all(state, i, nominated=True).feasible):
         nominees = (cluster.pods[j].key for j, n in state.nominated.items() if nodes[n])
         return RootCause("terminating", fact("reserved", *nominees))
-    if group := group_of(cluster, i):
-        return group_cause(state, i, group, nodes).with_facts(*lost_capacity(filters))
+    if group:
+        return group_cause(retry, i, group, nodes).with_facts(*lost_capacity(filters))
     return RootCause("order", fact("unused"))
 
 
@@ -174,9 +157,6 @@ def _succeeded_members(cluster: Cluster) -> dict[str, list[str]]:
         if pod.status.phase == "Succeeded" and (name := group_name(pod)):
             members.setdefault(name.key, []).append(pod.key)
     return members
-
-
-# -- rules that do not depend on other pods --
 
 
 def _permanent_cause(filters: PodFilters, excluded: Bools | None) -> RootCause:
@@ -275,63 +255,3 @@ def _unmatched_selector(cluster: Cluster, i: int, reaching: Bools, selected: Boo
     rule: FactRule = "selector-and-volumes" if has_volumes else "selector"
     places = [fact("volume-location", location=each.selector) for each in locations[:1] if selected.any()]
     return fact(rule, also=(*places, *missing_labels(cluster, i)), selector=selector)
-
-
-# -- rules that depend on other pods --
-
-
-def _transient_cause(filters: PodFilters) -> RootCause | None:
-    """Return the cause if a filter removes the last of the nodes that pass the permanent ones."""
-    state, cluster, i = filters.state, filters.state.cluster, filters.pod
-    plugin, nodes = filters.last_transient(filters.eligible)
-    if plugin is None:
-        return None
-    partial_keys = partial_topology_keys(cluster, i, filters.names)
-    if label := missing_topology_label(cluster, partial_keys, nodes):
-        return RootCause("nodes", label).with_facts(*unmet_fallback(cluster, i, str(label.values["key"])))
-    if plugin.name == names.NODE_RESOURCES_FIT:
-        return shortage(filters.data[plugin], state, i, nodes)
-    scope = scope_of(cluster, i)
-    if plugin.name == names.DYNAMIC_RESOURCES:
-        too_few = fact("devices", requested_devices(state, i), scope=scope)
-        return RootCause("capacity", unmet_constraint(state, i, nodes) or too_few)
-    n_labels = sum((cluster.domains(key).present for key in partial_keys), start=np.ones(len(nodes)))
-    _, shortfalls = filters.rejection(plugin, int((nodes * n_labels).argmax()))
-    if plugin.name not in _CONSTRAINTS or not shortfalls:
-        return RootCause("constraint", fact("other-filter", scope=scope, subject=plugin.name))
-    shortfall = max(shortfalls, key=lambda each: "minDomains" in each.facts)
-    numbers = shortfall.facts
-    special = (rule for key in numbers if (rule := _SPECIAL_CONSTRAINTS.get((plugin.name, key))))
-    rule = next(special, _CONSTRAINTS[plugin.name])
-    keys = {"min-domains": ("minDomains", "domains"), "affinity": ("selector",)}.get(rule, ())
-    has_holder = rule in ("host-port", "anti-affinity") and numbers.get("pods")
-    also = _holder_facts(cluster, i, numbers["pods"][0], rule) if has_holder else []
-    if plugin.name == names.POD_TOPOLOGY_SPREAD:
-        also += unmet_fallback(cluster, i, shortfall.what)
-        also += filter(None, [unlabelled_nodes(cluster, shortfall.what, nodes)])
-    values = {key: numbers[key] for key in keys}
-    return RootCause("constraint", fact(rule, scope=scope, also=also, subject=shortfall.what, **values))
-
-
-def _holder_facts(cluster: Cluster, i: int, holder_key: str, rule: FactRule) -> list[Fact]:
-    """Return how a pod gets past the one that keeps it off a node by a host port or anti-affinity."""
-    pair = cluster.pods[i], cluster.pods[cluster.pod_index[holder_key]]
-    pod, holder = (each.pod for each in pair)
-    if pod.metadata.controller and owner_key(pod) == owner_key(holder):
-        is_free = not (names_its_node(cluster, i) or locations_of(cluster, i))
-        return [fact("own-replica")] if is_free else []
-    workload = _owners(cluster).kinds.revision_owner(pod)
-    if workload and workload == _owners(cluster).kinds.revision_owner(holder):
-        return [] if holder.is_terminating else [fact("other-revision")]
-    name = _owners(cluster).workload_name(holder) or holder_key  # a workload would recreate the pod
-    if rule == "host-port":
-        return [fact("taken-port", name)]
-    terms = (term for each in pair for term in each.terms.required_anti_affinity)
-    is_broad = any(all(t.matches_existing_pod(each.namespace, each.labels) for each in pair) for t in terms)
-    is_other = pod.metadata.controller and name != _owners(cluster).workload_name(pod)
-    return [fact("broad-selector", name)] if is_broad and is_other else []
-
-
-@cached(Dependency.SNAPSHOT)
-def _owners(cluster: Cluster) -> Owners:
-    return Owners(cluster.snapshot)

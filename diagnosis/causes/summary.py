@@ -25,10 +25,13 @@ from .broken_rules import broken_rules
 from .details import no_preemption
 from .evidence import contradictions, creation_failures
 from .facts import RootCause, fact
+from .fragmentation import fragmentation
 from .grouping import grouped, root_causes
 from .guards import guard_causes
 from .ineffective_selectors import ineffective_selectors
 from .lifted_limits import plan_beyond_limits
+from .retry import Retry
+from .retry_budget import BudgetSpentError
 from .root_cause import root_cause
 
 if TYPE_CHECKING:
@@ -50,6 +53,7 @@ if TYPE_CHECKING:
 
 # The kinds of causes that no other scheduling order can remove.
 _ORDER_INDEPENDENT: Final = ("held", "rejected", "size")
+_SHORTAGES: Final = ("shortage", "mixed-shortage", "devices", "gang", "gang-topology")
 _ORDER_CAUSE: Final = RootCause("order", fact("order"))
 SMALL_NODES: Final = 30
 """Up to this many nodes, a cluster is small: its summary comes early, and trials solve the whole round."""
@@ -90,17 +94,27 @@ def pending_causes(
     nominate_waiting(solved.outcome, state)
     gained = {} if better is None or solved.plan.scheduler == "given" else _gain_causes(solved, better)
     pods = [i for i, _ in unscheduled_pods(solved.cluster, solved.outcome)]
-    causes = root_causes(state, (i for i in pods if i not in gained))
+    retry = Retry(state)
+    causes = root_causes(state, (i for i in pods if i not in gained), retry=retry)
     is_optimal = solved.plan.scheduler == "optimal"
-    guarded = guard_causes(state, causes, is_optimal=is_optimal)
+    guarded = guard_causes(retry, causes, is_optimal=is_optimal)
     may_search = is_optimal and any(causes[i].kind not in _ORDER_INDEPENDENT for i in causes.keys() - guarded)
     if may_search and deadline and (beyond := plan_beyond_limits(solved, deadline)):
         plan, limit = beyond
         causes |= {i: causes[i]._replace(fact=limit) for i in _gained(solved, plan) & causes.keys()}
     causes |= guarded
-    return grouped(
-        state, {i: causes.get(i) or gained.get(i, _ORDER_CAUSE) for i in pods}, by_request=by_request
-    )
+    causes = {i: causes.get(i) or gained.get(i, _ORDER_CAUSE) for i in pods}
+    return tuple(_with_fragmentation(retry, each) for each in grouped(state, causes, by_request=by_request))
+
+
+def _with_fragmentation(retry: Retry, cause: PendingCause) -> PendingCause:
+    """Add to a lack of free capacity the pods whose moves would end it."""
+    if cause.details and cause.fact and cause.fact.rule in _SHORTAGES and cause.kind != "pinned":
+        with suppress(BudgetSpentError):
+            if moves := fragmentation(retry, retry.cluster.pod_index[cause.pods[0]]):
+                details = cause.details.model_copy(update={"facts": (*cause.details.facts, moves)})
+                return cause.model_copy(update={"details": details})
+    return cause
 
 
 def with_causes(solved: SolvedRound) -> Plan:
@@ -109,11 +123,21 @@ def with_causes(solved: SolvedRound) -> Plan:
 
 
 def cause_of_pod(cluster: Cluster, state: State, i: int) -> RootCause:
-    """Return the cause of pod i at its turn: an extra right if a short search places it by one."""
-    cause = root_cause(cluster, state, i)
-    cause = guard_causes(state, {i: cause}).get(i, cause)
+    """Return the cause of pod i at its turn. A search or a retry may show what a plan needs to place it."""
+    retry = Retry(state)
+    cause = root_cause(cluster, state, i, retry)
+    guarded = guard_causes(retry, {i: cause}).get(i)
+    return (
+        _extra_right(cluster, i, guarded or cause)
+        or guarded
+        or guard_causes(retry, {i: cause}, is_optimal=True).get(i, cause)
+    )
+
+
+def _extra_right(cluster: Cluster, i: int, cause: RootCause) -> RootCause | None:
+    """Return the extra right by which a short search places pod i."""
     if cause.kind in (*_ORDER_INDEPENDENT, "nodes") or not _may_use_extra_right(cluster, i, cause):
-        return cause
+        return None
     deadline, snapshot = Deadline.after(_POD_SECONDS), cluster.snapshot
     with suppress(OutOfTime):
         watch = deadline.fraction(1 / (1 + _MIN_ROUNDS)).enforcing()
@@ -123,8 +147,8 @@ def cause_of_pod(cluster: Cluster, state: State, i: int) -> RootCause:
             if best.plan.stats.interrupted:
                 raise KeyboardInterrupt
             gain = _gain_causes(greedy, with_extra_rights(best)).get(i, _ORDER_CAUSE)
-            return cause if gain is _ORDER_CAUSE else gain
-    return cause
+            return None if gain is _ORDER_CAUSE else gain
+    return None
 
 
 def _may_use_extra_right(cluster: Cluster, i: int, cause: RootCause) -> bool:

@@ -20,6 +20,7 @@ Source: kube-scheduler 1.34.1 plugins/podtopologyspread (filtering.go, scoring.g
 """
 
 import math
+from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
@@ -199,6 +200,15 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
     def pre_filter(self, state: "State", i: int) -> list[_Count] | None:
         """Count matching pods in every domain; skips a pod without hard constraints."""
         return [_count(rule, state) for rule in self._rules(i)] or None
+
+    def relaxed(self, data: list[_Count], i: int, *, fallbacks: bool, min_domains: bool) -> list[_Count]:
+        """Return PreFilter's data without the constraints that have `fallbacks`, or without `min_domains`."""
+        pairs = zip(data, spread.hard_constraints(self.cluster, i), strict=True)
+        return [
+            replace(count, rule=replace(count.rule, below_min_domains=False)) if min_domains else count
+            for count, constraint in pairs
+            if not (fallbacks and constraint.criteria)
+        ]
 
     def filter_all(self, data: list[_Count], state: "State", i: int) -> Verdicts:
         """Filter every node by its first constraint that fails."""

@@ -104,7 +104,7 @@ class NodeIssue(NamedTuple):
 
 
 CORDONED: Final = NodeIssue("cordoned", "uncordon the node")
-UNREACHABLE: Final = NodeIssue("unreachable", "restore the node or its kubelet, or delete the Node")
+UNREACHABLE: Final = NodeIssue("unreachable", "restore the node or its kubelet")
 NOT_READY: Final = NodeIssue("not ready", "inspect the kubelet, container runtime and network plugin")
 NO_NETWORK_PLUGIN: Final = NodeIssue(
     "not ready for lack of a network plugin", "install a CNI plugin, or repair its pod on the node"

@@ -20,6 +20,7 @@ from ...comparison.harm.notes import harm_notes
 from ...diagnosis.causes.facts import fact
 from ...diagnosis.causes.grouping import grouped
 from ...diagnosis.causes.guards import guard_causes
+from ...diagnosis.causes.retry import Retry
 from ...diagnosis.causes.root_cause import root_cause
 from ...framework.build import build_cluster
 from ...framework.cycle.runtime import framework_for
@@ -296,7 +297,7 @@ def _cause(solved: SolvedRound, fitting: Fitting, *, may_evict: bool) -> Pending
     cause = root_cause(cluster, state, i)
     if not may_evict and cause.kind in ("capacity", "pinned") and _could_preempt(solved, i):
         cause = cause.with_facts(fact("may-evict"))
-    guarded = guard_causes(state, {i: cause}, is_optimal=True) if may_evict else {}
+    guarded = guard_causes(Retry(state), {i: cause}, is_optimal=True) if may_evict else {}
     return grouped(state, {i: cause} | guarded)[0]
 
 

@@ -42,14 +42,23 @@ _COMMANDS_BY_RULE: Final = {
     **dict.fromkeys(("default-limit", "protected-pod"), _SUGGEST),
     "device-constraint": _WHY,
     "conflict": _WHY,
+    "would-fit": _SUGGEST,
+    "queue-policy": _SUGGEST,
+    "fragmented": "rebalance {source} --goal admit",
 }
+"""The command for the first of a cause's facts that is listed here, in place of that for its kind."""
 _HOLDS_WITH_STEPS: Final[tuple[FactRule, ...]] = ("no-flavor", "short-group", "shrunk-group")
 """The rules that keep pods from being tried, and that a step of `suggest` can change."""
 
 
+def _command_by_rule(cause: PendingCause) -> str | None:
+    facts = (*(cause.fact.tree() if cause.fact else ()), *(cause.details.facts if cause.details else ()))
+    return next((_COMMANDS_BY_RULE[each.rule] for each in facts if each.rule in _COMMANDS_BY_RULE), None)
+
+
 def is_shortage(cause: PendingCause) -> bool:
     """Whether only capacity is missing, and no rule is to blame."""
-    return cause.kind == "capacity" and not (cause.fact and cause.fact.rule in _COMMANDS_BY_RULE)
+    return cause.kind == "capacity" and not _command_by_rule(cause)
 
 
 def next_command(cause: PendingCause, source: str = "INSTANCE", *, comparing: bool = False) -> str:
@@ -59,8 +68,8 @@ def next_command(cause: PendingCause, source: str = "INSTANCE", *, comparing: bo
     template = _COMMANDS.get(cause.kind, _EXPLAIN)
     if cause.fact and cause.fact.rule in _HOLDS_WITH_STEPS:
         template = _SUGGEST
-    if cause.fact and cause.fact.rule in _COMMANDS_BY_RULE:
-        template = _COMMANDS_BY_RULE[cause.fact.rule]
+    if by_rule := _command_by_rule(cause):
+        template = by_rule
     elif cause.fact and cause.fact.rule == "extra-right" and cause.kind != "order":
         template = "solve {source}"
     if cause.fixes and cause.kind != "terminating":

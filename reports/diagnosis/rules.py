@@ -34,6 +34,7 @@ _SCOPES: Final[_Words] = {
     "volume-nodes": ("nodes that hold the local volumes", ""),
     "free-volume-nodes": ("eligible nodes with a free volume for each claim", ""),
     "claim-nodes": ("nodes that reach the shared ResourceClaim {claim} ({location})", ""),
+    "allowed-nodes": ("{scope} allowed by {constraint}", ""),
 }
 _BEFORE_ANY_NODE: Final[_Words] = {
     "queue": ("{reason}", ""),
@@ -299,6 +300,8 @@ _CAPACITY: Final[_Words] = {
         "raise that limit, or let the PDB allow more disruptions",
     ),
     "eviction-limit": ("can fit by a preemption, beyond --max-evictions {count}", "raise that limit"),
+    "queue-policy": ("a preemption would help, but {subject} allows it only with {constraint}", ""),
+    "fragmented": ("the free capacity is fragmented: other nodes have enough for {objects}", ""),
     "claim-elsewhere": (
         "the shared ResourceClaim {claim} is allocated on {location}, and no eligible node reaches it",
         "stop the claim's other users, so that it is allocated again, or give each pod a claim of its own",
@@ -328,6 +331,8 @@ _CAPACITY: Final[_Words] = {
     "idle-devices": ("devices that match a request are unallocated on {objects}", ""),
     "other-devices": ("devices of the same driver that match no request are idle on {objects}", ""),
     "conflict": ("no placement satisfies: {constraint}", ""),
+    "further-cause": ("even without that rule, {also}", ""),
+    "after-preemption": ("after a preemption, {also}", ""),
     "may-evict": ("", "with --evict, more may fit by preemption"),
 }
 _OTHER_PODS: Final[_Words] = {

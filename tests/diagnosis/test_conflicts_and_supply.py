@@ -18,20 +18,16 @@ def explained(*objects, time_limit=600):
     return result.summary, " ".join(str(result).split())
 
 
-# Preemption would free the cpu, but not add a zone.
-FULL_ZONE = (
-    node("a", zone="z"),
-    pod("low").req(cpu="4").on("a"),
-    pod("old").label(app="web").priority(9).on("a"),
-)
-SPREAD_WEB = WEB.spread("zone", min_domains=2).priority(5)
+# Preemption would free the cpu, but the members cannot share the port.
+FULL_NODE = node("a"), pod("low").req(cpu="4").on("a")
+EDGE = group("g", gang=2), pod("edge").req(cpu="1").host_port(80).priority(5).member("g").times(2)
 
 
 def test_conflict_replaces_a_shortage_that_preemption_would_lift():
-    summary, text = explained(*FULL_ZONE, SPREAD_WEB)
+    summary, text = explained(*FULL_NODE, *EDGE)
     assert [each.fact.rule for each in summary.causes] == ["conflict"]
-    assert "1 pod: no placement satisfies: " in text
-    assert "minDomains" in text
+    assert "2 pods: no placement satisfies: " in text
+    assert "port" in summary.causes[0].text
     assert "held by default/low" not in text
 
 
@@ -71,9 +67,9 @@ def test_request_that_no_step_lowers_gets_advice():
 
 
 def test_classes_with_one_filter_cause_are_divided_by_their_conflicts():
-    summary, _ = explained(*FULL_ZONE, WEB.never().times(2), SPREAD_WEB.named("edge"))
-    assert [(len(each.pods), each.fact.rule) for each in summary.causes] == [(2, "shortage"), (1, "conflict")]
-    assert summary.causes[1].details.pod == "default/edge"
+    summary, _ = explained(*FULL_NODE, WEB.never().times(3), *EDGE)
+    assert [(len(each.pods), each.fact.rule) for each in summary.causes] == [(3, "shortage"), (2, "conflict")]
+    assert summary.causes[1].details.pod == "default/edge-0"
 
 
 def test_classes_with_equal_conflicts_share_a_cause():

@@ -1,5 +1,6 @@
 """The causes of `solve` and `compare` have amounts and holders, and follow the minimal conflict."""
 
+import pytest
 from support.builders import devices
 from support.builders.core import cluster, group, node, pod
 from support.generators.device_shares import gpu_node, pod_with_share, round_of, running_share
@@ -9,12 +10,12 @@ from kubestow.diagnosis import conflicts
 from kubestow.diagnosis.causes import summary
 from kubestow.reports.diagnosis.details import with_details
 
-# Preemption would free the cpu, but not add a zone.
-ZONES_BEHIND_SHORTAGE = (
-    node("a", zone="z"),
+# Preemption would free the cpu, but the members cannot share the port.
+PORT_BEHIND_SHORTAGE = (
+    node("a"),
     pod("low").req(cpu="4").on("a"),
-    pod("old").label(app="web").priority(9).on("a"),
-    pod("web").label(app="web").req(cpu="1").spread("zone", min_domains=2).priority(5),
+    group("g", gang=2),
+    pod("edge").req(cpu="1").host_port(80).priority(5).member("g").times(2),
 )
 
 
@@ -23,15 +24,15 @@ def causes(*objects):
 
 
 def test_conflict_replaces_the_filters_cause_in_solve_and_compare():
-    comparison = ks.compare(cluster(*ZONES_BEHIND_SHORTAGE), workers=1, work_limit=2).comparison
-    for [cause] in (causes(*ZONES_BEHIND_SHORTAGE), comparison.greedy.pending_causes):
+    comparison = ks.compare(cluster(*PORT_BEHIND_SHORTAGE), workers=1, work_limit=2).comparison
+    for [cause] in (causes(*PORT_BEHIND_SHORTAGE), comparison.greedy.pending_causes):
         assert cause.text.startswith("no placement satisfies: ")
-        assert "minDomains" in cause.text
+        assert "port" in cause.text
 
 
 def test_large_round_keeps_the_filters_cause(monkeypatch):
     monkeypatch.setattr(conflicts, "_COUNTED_PODS", 0)
-    [cause] = causes(*ZONES_BEHIND_SHORTAGE)
+    [cause] = causes(*PORT_BEHIND_SHORTAGE)
     assert (cause.fact.rule, cause.conflict) == ("shortage", ())
 
 
@@ -81,12 +82,13 @@ def test_port_that_every_node_holds_comes_before_a_shortage(monkeypatch):
     assert cause.fact.rule == "host-port"
 
 
-def test_gang_that_no_empty_rack_holds_is_not_called_a_shortage(monkeypatch):
+@pytest.mark.parametrize("priority, rule", [(-1, "gang-topology"), (0, "shortage")])
+def test_full_racks_are_blamed_only_if_the_gang_could_preempt_across_them(priority, rule, monkeypatch):
     monkeypatch.setattr(conflicts, "_COUNTED_PODS", 0)
-    full = [(node(n).label(rack=n), pod(f"old-{n}").req(cpu="4").on(n)) for n in "ab"]
+    full = [(node(n).label(rack=n), pod(f"old-{n}").req(cpu="4").priority(priority).on(n)) for n in "ab"]
     members = pod("member").req(cpu="3").member("train").times(2)
     [cause] = causes(*full[0], *full[1], group("train", "rack", gang=2), members)
-    assert (cause.fact.rule, cause.fact.objects) == ("gang-topology", ("default/train",))
+    assert cause.fact.rule == rule
 
 
 def test_best_node_for_a_share_has_the_most_left_and_no_claim_to_share():
