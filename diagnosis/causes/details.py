@@ -59,18 +59,20 @@ def details_of(
         return _filter_details(filters, plugin, nodes, key_of)
     details = CauseDetails(pod=key_of(i), candidates=int(nodes.sum()))
     if stuck := stuck_member(state, i, nodes, filters.among):
-        details = _member_details(stuck, key_of) or details
+        details = _member_details(stuck, key_of, only) or details
     sizes = (_gang_size(state, i, nodes, of(state.cluster, i)) for of in (job_of, group_of))
     return details.model_copy(update={"gang": next(filter(None, sizes), None)})
 
 
-def _member_details(stuck: StuckMember, key_of: Callable[[int], str]) -> CauseDetails | None:
+def _member_details(
+    stuck: StuckMember, key_of: Callable[[int], str], only: Container[str | None] | None
+) -> CauseDetails | None:
     """Return why a member fails beside the others, preferably on a node that other workloads fill."""
     state, pods, group = stuck.state, stuck.state.cluster.pods, group_of(stuck.state.cluster, stuck.pod)
     filters = filters_of(state, stuck.pod, stuck.nodes)
     if group is None or filters is None or not filters.eligible.any():
         return None
-    plugin, nodes = filters.last_transient(filters.eligible)
+    plugin, nodes = filters.last_transient(filters.eligible, only)
     if plugin is None:
         return None
     others = set(_pods_on(state, nodes)).difference(group.members)

@@ -6,17 +6,19 @@ is not.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ...framework.cycle.equivalent_pods import equivalence_key
+from ...framework.cycle.node_rules import node_rules_key
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.rules.composites import Composite, leaves_of, tree_of
 from ...outcomes.measures.group_preferences import fitting_copies
+from .claims import shared_claims
 from .pod_filters import filters_of
 
 if TYPE_CHECKING:
@@ -51,6 +53,25 @@ def likeliest_domains(state: State, group: Group, keys: Sequence[str], merit: In
 def missing_members(state: State, group: Group) -> int:
     """Return how many more members a PodGroup needs to reach its quorum."""
     return max(group.quorum - int((state.node_of[list(group.members)] >= 0).sum()), 0)
+
+
+def shape_of(state: State, group: Group) -> Hashable:
+    """Return a key that is equal for groups that start under the same conditions."""
+    cluster, members = state.cluster, Counter["Hashable"]()
+    if tree_of(cluster, group) or (state.node_of[list(group.members)] >= 0).any():
+        return group.index
+    for j in {cluster.pods[j].cls_ignoring_claims: j for j in group.pending}.values():
+        if (
+            (filters := filters_of(state, j)) is None
+            or filters.rules
+            or shared_claims(cluster, j, group.members)
+        ):
+            return group.index
+    for j in group.pending:
+        info, key = cluster.pods[j], equivalence_key(cluster, state, j)
+        devices = key[1] if isinstance(key, tuple) else info.pod.spec.resource_claims and info.cls
+        members[info.scheduler, node_rules_key(cluster, j), info.request, devices] += 1
+    return group.quorum, group.topology_keys, frozenset(members.items())
 
 
 class GangStart:

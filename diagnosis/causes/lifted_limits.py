@@ -1,6 +1,7 @@
 """Search a small round again without the default limits, to find the pods that those hold back indirectly.
 
-Such a pod needs no victim itself. It needs the place of another new pod, which could preempt elsewhere.
+Such a pod needs the place of other new pods, which could preempt elsewhere. `harm_retry` finds that at any
+size if one pod gives way. This search also finds longer chains, and gangs that give way.
 """
 
 from __future__ import annotations

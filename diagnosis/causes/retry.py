@@ -6,24 +6,32 @@ from bisect import bisect_left
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+import numpy as np
+
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.reprieve_order import protected
 from ...framework.index.caches import recently_used
+from ...framework.plugins.base import DomainFilter
 from ...framework.rules.groups import group_of
 from ...framework.rules.queue_preemption import pods_with_queue_class, queue_class_of
 from ...models.kubernetes.queueing import UNQUEUED
-from .gang_start import GangStart
+from ...runtime.deadline import NEVER
+from .gang_start import GangStart, shape_of
 from .lift import Lift
-from .pod_filters import feasible_nodes
+from .pod_filters import feasible_nodes, filters_of
 from .retry_budget import RetryBudget
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
 
     from ...framework.definitions.arrays import Bools
+    from ...framework.plugins.base import FilterPlugin
     from ...framework.state.state import State
+    from ...runtime.deadline import Deadline
+    from .pod_filters import PodFilters
 
 _MAX_STATES: Final = 32
+_MAX_FORKS: Final = 50
 
 
 class Retry:
@@ -32,27 +40,59 @@ class Retry:
     `among` is as in `root_causes`. A pod that is moved to these nodes preempts nothing.
     """
 
-    def __init__(self, state: State, among: Bools | None = None) -> None:
+    def __init__(self, state: State, among: Bools | None = None, deadline: Deadline = NEVER) -> None:
         self.state, self.cluster, self.among = state, state.cluster, among
-        self.budget = RetryBudget(state.cluster)
+        self.budget = RetryBudget(state.cluster, deadline)
         self._states: dict[frozenset[int], State] = {}
         self._victims: dict[Hashable, frozenset[int]] = {}
-        self._starts: dict[tuple[int, Lift], bool] = {}
+        self._shapes: dict[int, Hashable] = {}
+        self._starts: dict[Hashable, bool] = {}
 
     def nodes_alone(self, i: int, lift: Lift) -> Bools:
-        """Return the nodes that take pod i, regardless of its group."""
+        """Return nodes that take pod i, regardless of its group.
+
+        A single pod preempts only on its own node, so pods elsewhere still count for spread and affinity.
+        """
         self.budget.spend_on_filters()
-        return feasible_nodes(self.without(lift.gone), i, self.among, lift)
+        after = self.without(lift.gone)
+        is_local = lift.gone and group_of(self.cluster, i) is None
+        filters = filters_of(self.state, i, self.among, lift) if is_local else None
+        across = [each for each in filters.rules if isinstance(each, DomainFilter)] if filters else []
+        others = lift._replace(filters=lift.filters.union(each.name for each in across))
+        nodes = feasible_nodes(after, i, self.among, others)
+        for plugin in across:
+            assert filters is not None
+            passing = filters.passing(plugin, nodes)
+            nodes = passing | self._passing_after(filters, plugin, nodes & ~passing, after)
+        return nodes
+
+    def _passing_after(self, filters: PodFilters, plugin: FilterPlugin, nodes: Bools, after: State) -> Bools:
+        """Return some of the `nodes` that pass a filter once they alone have changed as in another state."""
+        state, data, passing = self.state, filters.data[plugin], np.zeros_like(nodes)
+        if nodes.any() and (concerned := plugin.concerned(data)) is not None:
+            self.budget.spend_on_copy()
+            hosts = state.node_of[concerned][after.node_of[concerned] < 0]
+            for n in np.intersect1d(hosts, np.flatnonzero(nodes))[:_MAX_FORKS].tolist():
+                self.budget.spend(len(state.pods_on(n)))
+                fork = plugin.fork(data, state, filters.pod, n)
+                for j in (j for j in state.pods_on(n) if after.node_of[j] < 0):
+                    plugin.remove(fork, j)
+                passing[n] = not plugin.check(fork)
+        return passing
 
     def nodes(self, i: int, lift: Lift) -> Bools:
         """Return the nodes that take pod i; none unless its group can start."""
         nodes = self.nodes_alone(i, lift)
         if not nodes.any() or (group := group_of(self.cluster, i)) is None:
             return nodes
-        if (group.index, lift) not in self._starts:
-            start = GangStart(self.without(lift.gone), group, lift, self.budget)
-            self._starts[group.index, lift] = start.succeeds(self.among)
-        return nodes & self._starts[group.index, lift]
+        if group.index not in self._shapes:
+            self._shapes[group.index] = shape_of(self.state, group)
+        key = self._shapes[group.index], lift
+        if key not in self._starts:
+            self._starts[key] = GangStart(self.without(lift.gone), group, lift, self.budget).succeeds(
+                self.among
+            )
+        return nodes & self._starts[key]
 
     def fits(self, i: int, lift: Lift) -> bool:
         """Whether pod i gets a node, and its group starts."""
@@ -95,6 +135,13 @@ class Retry:
             lower = running[:n_lower][::-1]
             self._victims[key] = frozenset(lower) - protected(cluster, self.state, lower, guard, self.tracker)
         return self._victims[key]
+
+    def on_nodes(self, pods: frozenset[int], nodes: Bools) -> list[int]:
+        """Return those of some pods that are on some nodes, or else all, as they block from elsewhere."""
+        self.budget.spend(len(pods) // 4)
+        numbers = np.sort(np.fromiter(pods, dtype=np.int64))
+        on_nodes: list[int] = numbers[nodes[self.state.node_of[numbers]]].tolist() or numbers.tolist()
+        return on_nodes
 
     @cached_property
     def guards(self) -> list[int]:

@@ -1,15 +1,20 @@
-"""Limit the work of all retries for one answer, so that it is linear in the cluster's size and repeatable."""
+"""Limit the work of all retries for one answer, so that it is linear in the cluster's size."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ...runtime.deadline import NEVER
+
 if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
+    from ...runtime.deadline import Deadline
 
 # A unit of work takes about a microsecond.
 _MIN_WORK: Final = 1_000_000
-_WORK_PER_POD: Final = 10
+_WORK_PER_POD: Final = 20
+_ASSURED_SHARE: Final = 0.15
+"""The share of the work that is done even after the deadline, so that a small round has all its causes."""
 
 
 class BudgetSpentError(Exception):
@@ -19,14 +24,15 @@ class BudgetSpentError(Exception):
 class RetryBudget:
     """The remaining work. Each method raises `BudgetSpentError` if too little is left."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, deadline: Deadline = NEVER) -> None:
         self._remaining = _MIN_WORK + _WORK_PER_POD * len(cluster.pods)
+        self._deadline, self._optional = deadline, (1 - _ASSURED_SHARE) * self._remaining
         self._per_filtering = 100 + cluster.n_nodes // 50
         self._per_copy = self._per_filtering + len(cluster.pods) // 200
 
     def spend(self, work: int) -> None:
         """Count some work, such as reading that many pods."""
-        if work > self._remaining:
+        if work > self._remaining or (self._remaining - work < self._optional and self._deadline.expired):
             raise BudgetSpentError
         self._remaining -= work
 

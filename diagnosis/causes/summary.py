@@ -17,7 +17,7 @@ from ...models.lifecycle.startup import Startup, has_not_started
 from ...models.pending import PendingCause, PendingSummary, StartingPods, Victim
 from ...models.tiers import kind_of, level_tier
 from ...outcomes.document import nominate_waiting, unscheduled_pods
-from ...runtime.deadline import Deadline, OutOfTime
+from ...runtime.deadline import NEVER, Deadline, OutOfTime
 from ...runtime.timetable import SEARCH_STAGE, Timetable
 from ...solver.api import solve_greedy_round, solve_round
 from ...solver.options import SolveOptions
@@ -86,7 +86,8 @@ def pending_causes(
     by_request : bool
         As in `grouped`.
     deadline : Deadline, optional
-        If it leaves time, a short search shows which pods of an optimal plan the default limits hold back.
+        It ends the retries of a large round. If it leaves time, a short search shows which further pods
+        of an optimal plan the default limits hold back.
     """
     if not solved.plan.unschedulable:
         return ()
@@ -94,7 +95,7 @@ def pending_causes(
     nominate_waiting(solved.outcome, state)
     gained = {} if better is None or solved.plan.scheduler == "given" else _gain_causes(solved, better)
     pods = [i for i, _ in unscheduled_pods(solved.cluster, solved.outcome)]
-    retry = Retry(state)
+    retry = Retry(state, deadline=deadline or NEVER)
     causes = root_causes(state, (i for i in pods if i not in gained), retry=retry)
     is_optimal = solved.plan.scheduler == "optimal"
     guarded = guard_causes(retry, causes, is_optimal=is_optimal)
@@ -218,7 +219,7 @@ def pending_summary(
     timetable = Timetable(options.time_limit, is_timed=options.work_limit is None)
     greedy = solve_greedy_round(options.applied_to(snapshot), watch=watch, time_limit=options.time_limit)
     timetable.end_stage("greedy and its replay")
-    plan, causes = greedy.plan, pending_causes(greedy, by_request=True)
+    plan, causes = greedy.plan, pending_causes(greedy, by_request=True, deadline=timetable.end)
     harm = tuple(harm_notes(greedy, deadline=timetable.end))
     recorded = (*contradictions(snapshot, plan), *creation_failures(snapshot))
     selectors, starting = ineffective_selectors(greedy.cluster), _starting_pods(snapshot)
@@ -241,7 +242,8 @@ def pending_summary(
             best = with_extra_rights(
                 solve_round(snapshot, search, progress, watch=watch, like=greedy.cluster)
             )
-            causes, interrupted = pending_causes(greedy, best, by_request=True), best.stats.interrupted
+            causes = pending_causes(greedy, best, by_request=True, deadline=timetable.end)
+            interrupted = best.stats.interrupted
             # That is known if every tier is proven, down to the last one that counts placed pods.
             placements = [k for k, tier in enumerate(best.tiers) if kind_of(tier.name) == "scheduled"]
             complete = all(tier.proven for tier in best.tiers[: max(placements, default=-1) + 1])

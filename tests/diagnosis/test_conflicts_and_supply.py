@@ -27,7 +27,7 @@ def test_conflict_replaces_a_shortage_that_preemption_would_lift():
     summary, text = explained(*FULL_NODE, *EDGE)
     assert [each.fact.rule for each in summary.causes] == ["conflict"]
     assert "2 pods: no placement satisfies: " in text
-    assert "port" in summary.causes[0].text
+    assert "hostPort" in summary.causes[0].text
     assert "held by default/low" not in text
 
 

@@ -165,6 +165,14 @@ def test_rack_is_blamed_for_a_large_gang():
     assert cause.fact.rule == "gang-topology"
 
 
+def test_equal_gangs_share_one_retry(monkeypatch):
+    monkeypatch.setattr(retry_budget, "_MIN_WORK", 6_000)  # for 30 pods alone, but not for 30 gangs
+    objects = [node(name).label(rack=name) for name in "ab"]
+    for k in range(30):
+        objects += [group(f"g{k}", "rack", gang=2), pod(f"w{k}").req(cpu="3").member(f"g{k}").times(2)]
+    assert only_cause(*objects).fact.rule == "gang-topology"
+
+
 def test_rule_is_not_named_without_the_work_to_retry(monkeypatch):
     monkeypatch.setattr(retry_budget, "_MIN_WORK", 0)
     racks = [node(name).label(rack=name) for name in "ab"]
@@ -280,3 +288,19 @@ def test_default_limit_is_named_for_a_pod_that_needs_the_place_of_another(is_bar
     assert (cause.fact.rule, *cause.fact.objects) == expected
     answer = ks.explain(snapshot, cause.pods[0]).document["rootCause"]
     assert (answer["rule"], answer["text"]) == (cause.fact.rule, cause.text)
+
+
+def test_default_limit_is_not_named_for_a_place_that_only_another_pod_can_free():
+    running = [pod(name).label(app=name).req(cpu="4").priority(5).on(name) for name in "ab"]
+    pods = [pod("high").req(cpu="4").priority(9), pod("low").req(cpu="4").priority(1)]
+    assert rules_of(only_cause(*zones("a", "b"), *running, budget("b", app="b", allowed=0), *pods)) == [
+        "shortage"
+    ]
+
+
+@pytest.mark.parametrize("host, rule", [("a", "guarded"), ("b", "anti-affinity")])
+def test_guard_is_named_only_if_its_pod_is_on_the_preemptors_node(host, rule):
+    objects = [node("a", zone="z").label(pool="x"), node("b", zone="z"), budget("keep", app="db", allowed=0)]
+    db = pod("db").label(app="db").guard(1000).on(host)
+    web = WEB.priority(5).select(pool="x").anti("zone", {"app": "db"})
+    assert only_cause(*objects, db, web).fact.rule == rule

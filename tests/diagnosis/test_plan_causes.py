@@ -10,12 +10,12 @@ from kubestow.diagnosis import conflicts
 from kubestow.diagnosis.causes import summary
 from kubestow.reports.diagnosis.details import with_details
 
-# Preemption would free the cpu, but the members cannot share the port.
-PORT_BEHIND_SHORTAGE = (
-    node("a"),
+# Preemption would free the cpu, but not add a zone.
+ZONES_BEHIND_SHORTAGE = (
+    node("a", zone="z"),
     pod("low").req(cpu="4").on("a"),
-    group("g", gang=2),
-    pod("edge").req(cpu="1").host_port(80).priority(5).member("g").times(2),
+    pod("old").label(app="web").priority(9).on("a"),
+    pod("web").label(app="web").req(cpu="1").spread("zone", min_domains=2).priority(5),
 )
 
 
@@ -23,17 +23,17 @@ def causes(*objects):
     return ks.solve(cluster(*objects), workers=1, work_limit=2).plan.pending_causes
 
 
-def test_conflict_replaces_the_filters_cause_in_solve_and_compare():
-    comparison = ks.compare(cluster(*PORT_BEHIND_SHORTAGE), workers=1, work_limit=2).comparison
-    for [cause] in (causes(*PORT_BEHIND_SHORTAGE), comparison.greedy.pending_causes):
-        assert cause.text.startswith("no placement satisfies: ")
-        assert "port" in cause.text
+def test_cause_and_conflict_agree_in_solve_and_compare():
+    comparison = ks.compare(cluster(*ZONES_BEHIND_SHORTAGE), workers=1, work_limit=2).comparison
+    for [cause] in (causes(*ZONES_BEHIND_SHORTAGE), comparison.greedy.pending_causes):
+        assert cause.fact.rule == "min-domains"
+        assert [rule.kind for rule in cause.conflict] == ["topologySpread"]
 
 
-def test_large_round_keeps_the_filters_cause(monkeypatch):
+def test_large_round_has_the_same_cause_without_a_conflict(monkeypatch):
     monkeypatch.setattr(conflicts, "_COUNTED_PODS", 0)
-    [cause] = causes(*PORT_BEHIND_SHORTAGE)
-    assert (cause.fact.rule, cause.conflict) == ("shortage", ())
+    [cause] = causes(*ZONES_BEHIND_SHORTAGE)
+    assert (cause.fact.rule, cause.conflict) == ("min-domains", ())
 
 
 def test_conflict_is_found_after_a_plan_that_preempts():
