@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.definitions import names
+from ...framework.dra.index import device_index
 from ...framework.index.node_selection import required_mask, selector_mask
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.rules.groups import group_of
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
 
 _MAX_DOMAINS: Final = 4
 _MAX_FAILED_NODES: Final = 20
+_MOVABILITY_WORK: Final = 30
 
 
 def fragmentation(retry: Retry, i: int) -> Fact | None:
@@ -68,6 +70,11 @@ class _Moves:
         others = np.maximum(cluster.allocatable - retry.state.requested, 0)
         self._free = np.vstack([*(each.free for each in supplies), others])
         self._needed = np.vstack([*(each.needed for each in supplies), np.zeros_like(others)])
+        resources = ("pods", *cluster.resources)
+        self._device_rows = [k for k, each in enumerate(supplies) if each.resource not in resources]
+        self._n_devices = (
+            len(index.inventory.devices) if self._device_rows and (index := device_index(cluster)) else 0
+        )
 
     def for_copies(self, count: int, nodes: Bools) -> list[int]:
         """Return the pods to move so that some nodes hold `count` copies of the pod; none if that fails."""
@@ -88,12 +95,13 @@ class _Moves:
         retry, free, pods = self._retry, self._free.copy(), list[int]()
         retry.budget.spend_on_filters()
         free[:, n] -= self._needed[:, n]
-        if (free[:, n] < 0).any():
+        lacks = (free[:, n] < 0).any()
+        if lacks and (movable := [j for j in retry.state.pods_on(n) if j not in moved and self._may_move(j)]):
+            retry.budget.spend(2 * self._n_devices)  # their usage on one node takes a pass over all
             usages = [each.usage(n) for each in self._supplies]
             amounts = {
                 j: np.array([*(usage.get(j, 0) for usage in usages), *retry.cluster.pods[j].usage])
-                for j in retry.state.pods_on(n)
-                if j not in moved
+                for j in movable
             }
             for j in sorted(amounts, key=lambda j: -amounts[j][free[:, n].argmin()]):
                 if amounts[j][free[:, n] < 0].any() and (host := self._host(j, amounts[j], free)) is not None:
@@ -106,14 +114,14 @@ class _Moves:
         return pods
 
     def _host(self, j: int, amounts: Ints, free: Ints) -> int | None:
-        """Return the fullest other node that takes running pod j, if it may move."""
+        """Return the fullest other node for running pod j. Any claims must be for counted devices."""
         state, cluster = self._retry.state, self._retry.cluster
         self._retry.budget.spend_on_filters()
         info, spec = cluster.pods[j], cluster.pods[j].pod.spec
         nodes = (free >= amounts[:, None]).all(axis=0) & tolerated_mask(cluster, spec.tolerations)
         nodes &= required_mask(cluster, spec.node_selector, spec.required_node_affinity)
         nodes[state.node_of[j]] = False
-        if not nodes.any() or not self._may_move(j, amounts):
+        if not nodes.any() or (spec.resource_claims and not amounts[self._device_rows].any()):
             return None
         for location in locations_of(cluster, j):
             nodes &= selector_mask(cluster, location.nodes)
@@ -126,21 +134,17 @@ class _Moves:
                 return int(n)
         return None
 
-    def _may_move(self, j: int, amounts: Ints) -> bool:
-        """Whether pod j may be evicted, and needs nothing that the rows omit."""
+    def _may_move(self, j: int) -> bool:
+        """Whether pod j may be evicted, and needs no extended resource that the rows omit."""
         from ...framework.rules.movable import why_not
         from ...models.moves import MoveOptions
 
         cluster = self._retry.cluster
         info, group = cluster.pods[j], group_of(cluster, j)
-        pairs = zip(self._supplies, amounts, strict=False)
-        has_devices = any(
-            amount and each.resource not in ("pods", *cluster.resources) for each, amount in pairs
-        )
+        self._retry.budget.spend(_MOVABILITY_WORK)
         return (
             info.initial_node >= 0
             and not self._retry.state.terminating[j]
-            and (has_devices or not info.pod.spec.resource_claims)
             and all(name in cluster.resources for name in pod_requests(info.pod) if "/" in name)
             and not (group and (group.topology_keys or group.evicted_whole))
             and not any(budget.refuses(cluster, j) for budget in budgets_covering(cluster, j))

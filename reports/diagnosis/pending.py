@@ -29,6 +29,7 @@ _COMMAND_LINES: Final = 14
 _EXPLAIN: Final = "explain {source} {pod}"
 _SUGGEST: Final = "suggest {source} {pod}"
 _WHY: Final = "explain {source} {pod} --why"
+_REBALANCE: Final = "rebalance {source} --goal admit"
 _COMMANDS: Final = {
     "order": "compare {source}",
     "capacity": "provision {source}",
@@ -44,7 +45,7 @@ _COMMANDS_BY_RULE: Final = {
     "conflict": _WHY,
     "would-fit": _SUGGEST,
     "queue-policy": _SUGGEST,
-    "fragmented": "rebalance {source} --goal admit",
+    "fragmented": _REBALANCE,
 }
 """The command for the first of a cause's facts that is listed here, in place of that for its kind."""
 _HOLDS_WITH_STEPS: Final[tuple[FactRule, ...]] = ("no-flavor", "short-group", "shrunk-group")
@@ -58,7 +59,7 @@ def _command_by_rule(cause: PendingCause) -> str | None:
 
 def is_shortage(cause: PendingCause) -> bool:
     """Whether only capacity is missing, and no rule is to blame."""
-    return cause.kind == "capacity" and not _command_by_rule(cause)
+    return cause.kind == "capacity" and _command_by_rule(cause) in (None, _REBALANCE)
 
 
 def next_command(cause: PendingCause, source: str = "INSTANCE", *, comparing: bool = False) -> str:
