@@ -206,7 +206,7 @@ def test_documented_example_matches_output():
 
 def test_documented_grouped_table_matches_output():
     page = (Path(kubestow.__file__).parent / "docs" / "output.md").read_text(encoding="utf-8")
-    shown = page.partition("```text\n")[2].partition("```")[0]
+    shown = page.rpartition("```text\n")[2].partition("```")[0]
     small = [node(f"small-{k}", cpu=f"{k + 1}m") for k in range(300)]
     tainted = [node(f"team-{k}").taint("dedicated", f"team-{k}") for k in range(40)]
     assert len(shown.splitlines()) > 3
