@@ -1,4 +1,4 @@
-"""Bound how far the minimum of a spread constraint can rise, if its pods also spread over other keys.
+"""Bound how far the minimum of a spread constraint can rise, given capacity and the spread over other keys.
 
 Take zones of 32, 32 and 16 nodes, and maxSkew 1 over zones and over hosts. No node gets a second pod before
 every node has one, but the large zones cannot get more than 17 before the small one does. So the minimum over
@@ -10,6 +10,8 @@ its *threshold*, the carriers and running pods of a domain number at most `thres
 ran there. A threshold starts at the present minimum. It rises for as long as every domain could reach the new
 value within these limits, with the help of the other matching pods, which may go anywhere. No minimum passes
 its final threshold, since the first to do so would have been reached within the limits.
+
+For one key, linear rows need this bound only if running pods exceed its maxSkew.
 
 Source: kube-scheduler 1.34.1 podtopologyspread/filtering.go.
 """
@@ -49,22 +51,24 @@ def highest_minima(cluster: Cluster) -> Mapping[Hashable, int]:
     A constraint is omitted if the number of its pods alone limits it as much. All nodes must exist, and no
     pod may move.
     """
+    round_ = _Round(cluster)
     classes: dict[int, list[int]] = defaultdict(list)
     for i in cluster.pending:
         classes[cluster.pods[i].cls_ignoring_claims].append(i)
     # The keys of constraints that count the same pods -> those constraints, and the classes that have them.
     candidates: dict[tuple[Hashable, ...], tuple[list[SpreadConstraint], list[list[int]]]] = {}
     for pods in classes.values():
-        if len(constraints := hard_constraints(cluster, pods[0])) < 2:
+        constraints = hard_constraints(cluster, pods[0])
+        if len(constraints) < 2 and not any(map(round_.may_be_exceeded, constraints)):
             continue
         by_scope = defaultdict(list)
         for each in constraints:
             if each.self_match and each.counting_selector:
                 by_scope[each.selector, eligible_nodes(cluster, pods[0], each).tobytes()].append(each)
-        for own in (own for own in by_scope.values() if len(own) > 1):
+        for own in by_scope.values():
             keys = tuple(group_key(cluster, pods[0], each) for each in own)
             candidates.setdefault(keys, (own, []))[1].append(pods)
-    round_, minima = _Round(cluster), dict["Hashable", int]()
+    minima: dict[Hashable, int] = {}
     for own, carriers in candidates.values():
         for constraint, highest in round_.final_thresholds(own, carriers):
             key = group_key(cluster, carriers[0][0], constraint)
@@ -129,6 +133,16 @@ class _Round:
                 copies = np.minimum(copies, np.maximum(limit, 0))
         return np.asarray(copies, dtype=np.int64)
 
+    def may_be_exceeded(self, constraint: SpreadConstraint) -> bool:
+        """Whether the minimum can rise, and running pods exceed maxSkew if all nodes are counted."""
+        cluster, matcher = self._cluster, count_matcher(self._cluster, constraint)
+        ids = cluster.domains(constraint.topology_key).ids
+        if matcher is None or not 0 <= ids.max(initial=-1) < len(pods := cluster.matched_pods(matcher)):
+            return False
+        nodes = self._state.node_of[pods]
+        counts = np.bincount(ids[nodes[nodes >= 0]] + 1, minlength=ids.max() + 2)[1:]
+        return bool(np.ptp(counts) > constraint.max_skew)
+
     def final_thresholds(
         self, constraints: Sequence[SpreadConstraint], carriers: Sequence[Sequence[int]]
     ) -> Iterator[tuple[SpreadConstraint, int]]:
@@ -142,8 +156,11 @@ class _Round:
         ids = [
             np.unique(cluster.domains(c.topology_key).ids[nodes], return_inverse=True)[1] for c in constraints
         ]
-        if not len(nodes) or len(pods) <= max(each.max() for each in ids):
-            return  # a domain of the finest key stays empty
+        if not len(nodes):
+            return
+        is_exceeded = any(map(self.may_be_exceeded, constraints))
+        if not is_exceeded and (len(ids) < 2 or len(pods) <= max(each.max() for each in ids)):
+            return  # there is one key, or a domain of the finest stays empty
         checkpoint(1 + cluster.n_nodes // 16)
 
         def on_nodes(some: Ints) -> Ints:
@@ -167,7 +184,7 @@ class _Round:
         while sum(_raise(levels, k, max_counts, n_others, mean) for k, mean in enumerate(means)):
             checkpoint(1 + cluster.n_nodes // 16)
         for level, mean in zip(levels, means, strict=True):
-            if level.threshold < mean and len(levels) > 1:
+            if level.threshold < mean and (is_exceeded or len(levels) > 1):
                 yield level.constraint, level.threshold
 
 

@@ -13,6 +13,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.outcomes.spread_reach import highest_minima
 
 REPLICA = web.req(cpu="1").spread("zone").spread("hostname")
+ZONE_CPUS = (2, 5), (2, 4), (1, 2)
 
 
 def zones(*sizes):
@@ -46,13 +47,27 @@ def nested_spread(seed):
     return cluster(*nodes, *running, *newcomers, replica.times(random.randint(4, 6)))
 
 
+def skewed_spread(seed):
+    """Return a tiny round whose replicas spread over zones, and whose running pods exceed that skew."""
+    random = Random(seed)
+    matching = web.req(cpu="1")
+    nodes = [node(f"n{z}", cpu=str(random.randint(*cpus)), zone=f"z{z}") for z, cpus in enumerate(ZONE_CPUS)]
+    running = [matching.named(f"old{k}").priority(random.choice([0, 10])).on("n0") for k in range(2)]
+    running += [pod("other").req(cpu="1").priority(random.choice([0, 10])).on("n2")] * (random.random() < 0.5)
+    newcomers = [matching.named("new").priority(random.choice([5, 10, 20]))] * (random.random() < 0.4)
+    replica = matching.priority(10).spread("zone")
+    return cluster(*nodes, *running, *newcomers, replica.times(random.randint(4, 6)))
+
+
+@pytest.mark.parametrize("generate", [nested_spread, skewed_spread])
 @pytest.mark.parametrize("seed", seeds(12, 600))
-def test_optimum_and_bound_agree_with_the_exhaustive_search(seed):
-    check_optimal(nested_spread(seed))
+def test_optimum_and_bound_agree_with_the_exhaustive_search(generate, seed):
+    check_optimal(generate(seed))
 
 
-def test_many_generated_rounds_have_a_bound():
-    assert sum(bool(highest_minima(build_cluster(nested_spread(seed)))) for seed in range(60)) >= 15
+@pytest.mark.parametrize("generate", [nested_spread, skewed_spread])
+def test_many_generated_rounds_have_a_bound(generate):
+    assert sum(bool(highest_minima(build_cluster(generate(seed)))) for seed in range(60)) >= 15
 
 
 @pytest.mark.parametrize(
@@ -77,4 +92,14 @@ def test_deployment_over_unequal_zones_is_proven_and_certified(sizes, n_placed):
     plan = solution.plan
     assert (len(plan.placed()), plan.status) == (n_placed, "OPTIMAL")
     assert [certificate.relaxation for certificate in plan.certificates] == [8]
+    assert ks.check(solution).holds
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("replica", [REPLICA, web.req(cpu="5").spread("zone")], ids=["two keys", "one key"])
+def test_deployment_whose_running_pods_exceed_the_skew_is_proven(replica):
+    running = [replica.named(f"old{k}").on(f"n0-{k}") for k in range(12)]
+    solution = ks.solve(cluster(*zones(156, 93, 51), *running, replica.times(270)), work_limit=3)
+    # The smallest zone takes 51, so the others end with 52.
+    assert (len(solution.plan.placed()), solution.plan.status) == (51 + 52 + 52 - 12, "OPTIMAL")
     assert ks.check(solution).holds
