@@ -33,7 +33,7 @@ from ..index.affinity import AffinityTerm
 from ..index.matchers import Matcher
 from ..index.shortfalls import Shortfall, describe_selector, format_label, format_pod_names
 from ..rules.affinity import matches_all
-from ..rules.affinity_groups import TermKind, matching_carriers, matching_term_groups, term_matcher
+from ..rules.affinity_groups import TermKind, matching_carriers, term_matcher
 from .base import MAX_NODE_SCORE, DomainFilter, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
@@ -280,7 +280,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
         for term in terms.required_anti_affinity:
             matching = self._in_domain(term_matcher(cluster, term), n, term.topology_key, state)
             shortfalls += self._unmet_anti_affinity(n, term.topology_key, matching, "")
-        for group in matching_term_groups(cluster, "required_anti_affinity", i):
+        for group in matching_carriers(cluster, "required_anti_affinity", i):
             carriers = self._in_domain(group.carriers, n, group.term.topology_key, state)
             shortfalls += self._unmet_anti_affinity(
                 n, group.term.topology_key, carriers, ", whose anti-affinity rejects this pod"
