@@ -194,7 +194,7 @@ _TIER_TEXTS = {
     "weight": "scheduled weight of priority {priority}",
     "scheduled": "scheduled pods of priority {priority}",
     "violations": "PDB violations for priority {priority}",
-    "evicted": "evictions of priority {victim} to place priority {priority}",
+    "evicted": "pods of priority {victim} evicted for priority {priority}",
     FALLBACK: "skew beyond maxSkew",
     FIRST_AVAILABLE: "skipped firstAvailable choices",
     DESIRED_COUNT: "pods short of desiredCount",

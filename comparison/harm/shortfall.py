@@ -98,7 +98,7 @@ def _devices_in_use(state: State) -> dict[str, int | Fraction]:
     shares: dict[str, Fraction] = {}
     for allocation in state.claims.allocations.values() if state.claims else ():
         for result in (each for each in allocation.results if not each.admin):
-            name = f"devices of {result.id.driver}"
+            name = f"{result.id.driver} devices in use"
             totals = (
                 capacities(specs[result.id], result.id.driver)
                 if result.consumed and result.id in specs

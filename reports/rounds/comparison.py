@@ -73,7 +73,10 @@ def _outcomes(comparison: Comparison, view: View, *, is_brief: bool) -> list[Ren
 def _legend(comparison: Comparison, view: View, *, is_brief: bool) -> Iterator[tuple[str, list[str]]]:
     """Yield the heading of each outcome, with sentences on what it is and how far it can be trusted."""
     optimal, greedy = comparison.optimal, comparison.greedy
-    fault = INADMISSIBLE if view.show_all else "It makes needless or invalid evictions; see --all."
+    bound = {step.bind for step in greedy.steps}
+    n_undone = sum(eviction.pod in bound for eviction in greedy.evictions)
+    undone = f", such as of {count(n_undone, 'pod')} that it has just bound" if n_undone else ""
+    fault = INADMISSIBLE if view.show_all else f"It makes needless or invalid evictions{undone}; see --all."
     remarks = [] if greedy.stats.admissible else [fault]
     if awaiting := awaiting_victims(comparison):
         remarks.append(

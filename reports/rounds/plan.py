@@ -252,7 +252,7 @@ def without_violations_lines(plan: Plan) -> list[str]:
     difference = ""
     if level := level_tier(alternative.first_difference or ""):
         direction = "fewer" if alternative.loss > 0 else "more"
-        difference = f", {abs(alternative.loss)} {direction} at priority {level.priority}"
+        difference = f" in all, with {abs(alternative.loss)} {direction} of priority {level.priority}"
     pods = count(alternative.scheduled, "pod")
     return [f"Without PDB violations (--max-violations 0), {best} places {pods}{difference}{caveat}."]
 

@@ -60,7 +60,7 @@ def comparison_conclusion(comparison: Comparison) -> str:
             outcome = "no better plan than greedy's was found"
         else:
             outcome = "that gain is the same" if fair == tier else f"a plan {_gain(comparison, fair)}"
-        return f"{gain} Under kube-scheduler's preemption rules, {outcome}."
+        return f"{gain} Under kube-scheduler's preemption rules (same-rules), {outcome}."
     if optimal.extra_rights:
         return f"{gain} It uses preemptions that kube-scheduler does not make, so that gain may be unfair."
     if optimal.extra_rights_unknown:

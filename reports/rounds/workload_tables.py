@@ -113,7 +113,7 @@ class WorkloadTables:
         rows = []
         for text, pods in causes.items():
             n_lost = sum(pod in scheduled for pod in pods)
-            remark = f"(greedy schedules {n_lost}) " if n_lost else ""
+            remark = f"(greedy schedules {n_lost} of these) " if n_lost else ""
             rows.append(Row((self._names(pods), len(pods), remark + text), Rank.CAUSE))
         return Summary((heading, "PODS", "CAUSE"), rows, "cause")
 

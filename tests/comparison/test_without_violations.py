@@ -19,7 +19,7 @@ from kubestow.runtime.progress import ignore_progress
 from kubestow.solver.api import solve_greedy_round
 
 VIOLATING = "guard-at-the-value"
-LINE = "Without PDB violations (--max-violations 0), the best plan places 0 pods, 1 fewer at priority 1000."
+LINE = "the best plan places 0 pods in all, with 1 fewer of priority 1000."
 
 
 def test_alternative_equals_a_solve_without_violations():
@@ -56,8 +56,8 @@ def test_interrupted_second_search_keeps_the_plan(monkeypatch):
 def test_after_timeout_line_is_estimated_without_second_search(monkeypatch):
     monkeypatch.delattr(without_violations, "solve_round")  # a second search would now raise NameError
     line = (
-        "Without PDB violations (--max-violations 0), a plan places 0 pods, 1 fewer at priority 1000; "
-        "a search with that option may place more."
+        "Without PDB violations (--max-violations 0), a plan places 0 pods in all, with 1 fewer of "
+        "priority 1000; a search with that option may place more."
     )
     for command in (ks.solve, ks.compare):
         assert line in " ".join(str(command(VIOLATING, workers=1, time_limit=1e-6)).split())

@@ -105,7 +105,7 @@ def test_compare_and_explain_name_the_right_as_the_cause():
     snapshot = full_card([pod("huge").req(cpu="64")])
     compared = ks.compare(snapshot, work_limit=1)
     text = " ".join(rendered(comparison_report(compared.comparison)).split())
-    assert "Under kube-scheduler's preemption rules, no better plan than greedy's was found" in text
+    assert "Under kube-scheduler's preemption rules (same-rules), no better plan than greedy's was" in text
     assert "1 pod relies on evictions that kube-scheduler would not make" in text
     assert "kube-scheduler's order" not in text
     cause = "can fit by a preemption, but kube-scheduler does not preempt to free a device"

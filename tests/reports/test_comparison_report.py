@@ -4,7 +4,7 @@ import io
 
 import pytest
 
-from kubestow.models.plan import Comparison
+from kubestow.models.plan import Comparison, Step
 from kubestow.reports.rounds.comparison import comparison_report
 from kubestow.reports.rounds.verdict import comparison_conclusion
 from kubestow.reports.terminal.output import show
@@ -129,6 +129,13 @@ def test_equal_and_not_proven_claims_nothing():
         == "No plan better than greedy's was found in the time limit; one may exist."
     )
     assert "5 (open)" in report(result, show_all=True)
+
+
+def test_legend_counts_the_victims_that_greedy_had_just_bound():
+    result = comparison(greedy={"admissible": False, "evictions": [("a/new", []), ("a/old", [])]})
+    greedy = result.greedy.model_copy(update={"steps": (Step(bind="a/new", node="n1"),)})
+    text = report(result.model_copy(update={"greedy": greedy}))
+    assert "such as of 1 pod that it has just bound" in " ".join(text.split())
 
 
 def test_inadmissible_greedy_outcome_is_reported():

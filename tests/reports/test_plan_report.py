@@ -94,7 +94,7 @@ def test_only_an_unproven_plan_suggests_more_time():
 
 def test_minimised_tier_shows_lower_bound():
     tier = {"name": "evicted[priority=0,victim=-5]", "sense": "min", "value": 4, "bound": 1, "proven": False}
-    assert "evictions of priority -5 to place priority 0: 4, the optimum has 1 to 4" in report(
+    assert "pods of priority -5 evicted for priority 0: 4, the optimum has 1 to 4" in report(
         status="FEASIBLE", tiers=[tier]
     )
 

@@ -89,7 +89,8 @@ def test_verdict_has_both_gains_and_every_loss_with_its_option(n_notes):
     text = joined(screen(comparison_report(COMPARISON), ["note"] * n_notes))
     assert text.startswith(
         "dump.yaml: The best plan found schedules 20 more pods of priority 30 than greedy. Under "
-        "kube-scheduler's preemption rules, a plan schedules 5 more pods of priority 30 than greedy. "
+        "kube-scheduler's preemption rules (same-rules), a plan schedules 5 more pods of priority 30 "
+        "than greedy. "
         "Cost, compared with greedy: 1 more PDB violation (forbid with --max-violations 1); 30 more "
         "evictions (forbid with --max-evictions 40); 10 fewer running pods (to schedule more important "
         "pods). greedy same-rules optimal"
