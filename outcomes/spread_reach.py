@@ -59,7 +59,7 @@ def highest_minima(cluster: Cluster) -> Mapping[Hashable, int]:
     candidates: dict[tuple[Hashable, ...], tuple[list[SpreadConstraint], list[list[int]]]] = {}
     for pods in classes.values():
         constraints = hard_constraints(cluster, pods[0])
-        if len(constraints) < 2 and not any(map(round_.may_be_exceeded, constraints)):
+        if len(constraints) < 2 and not any(map(round_.is_large_and_skewed, constraints)):
             continue
         by_scope = defaultdict(list)
         for each in constraints:
@@ -133,15 +133,18 @@ class _Round:
                 copies = np.minimum(copies, np.maximum(limit, 0))
         return np.asarray(copies, dtype=np.int64)
 
-    def may_be_exceeded(self, constraint: SpreadConstraint) -> bool:
-        """Whether the minimum can rise, and running pods exceed maxSkew if all nodes are counted."""
+    def is_large_and_skewed(self, constraint: SpreadConstraint) -> bool:
+        """Whether the mean count exceeds a domain's nodes, and running pods exceed maxSkew. All nodes count.
+
+        A domain seldom limits a smaller workload, and thousands of those would take seconds.
+        """
         cluster, matcher = self._cluster, count_matcher(self._cluster, constraint)
         ids = cluster.domains(constraint.topology_key).ids
-        if matcher is None or not 0 <= ids.max(initial=-1) < len(pods := cluster.matched_pods(matcher)):
+        if matcher is None or not len(sizes := np.bincount(ids + 1)[1:]):
             return False
-        nodes = self._state.node_of[pods]
-        counts = np.bincount(ids[nodes[nodes >= 0]] + 1, minlength=ids.max() + 2)[1:]
-        return bool(np.ptp(counts) > constraint.max_skew)
+        nodes = self._state.node_of[cluster.matched_pods(matcher)]
+        counts = np.bincount(ids[nodes[nodes >= 0]] + 1, minlength=len(sizes) + 1)[1:]
+        return bool(len(nodes) // len(sizes) > sizes.min() and np.ptp(counts) > constraint.max_skew)
 
     def final_thresholds(
         self, constraints: Sequence[SpreadConstraint], carriers: Sequence[Sequence[int]]
@@ -158,8 +161,8 @@ class _Round:
         ]
         if not len(nodes):
             return
-        is_exceeded = any(map(self.may_be_exceeded, constraints))
-        if not is_exceeded and (len(ids) < 2 or len(pods) <= max(each.max() for each in ids)):
+        is_skewed = any(map(self.is_large_and_skewed, constraints))
+        if not is_skewed and (len(ids) < 2 or len(pods) <= max(each.max() for each in ids)):
             return  # there is one key, or a domain of the finest stays empty
         checkpoint(1 + cluster.n_nodes // 16)
 
@@ -184,7 +187,7 @@ class _Round:
         while sum(_raise(levels, k, max_counts, n_others, mean) for k, mean in enumerate(means)):
             checkpoint(1 + cluster.n_nodes // 16)
         for level, mean in zip(levels, means, strict=True):
-            if level.threshold < mean and (is_exceeded or len(levels) > 1):
+            if level.threshold < mean and (is_skewed or len(levels) > 1):
                 yield level.constraint, level.threshold
 
 
