@@ -271,7 +271,7 @@ def _gang_size(state: State, i: int, nodes: Bools, group: Group | None) -> GangS
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
         sizes[key] = int(np.bincount(ids[ids >= 0], copies[ids >= 0]).max(initial=0))
-    key = min(sizes, key=sizes.__getitem__)
+    key = "" if sizes[""] < needed else min(sizes, key=sizes.__getitem__)
     return (
         GangSize(group=group.key, needed=needed, fitting=sizes[key], key=key) if sizes[key] < needed else None
     )

@@ -83,19 +83,24 @@ def _topology_keys(retry: Retry, group: Group) -> tuple[str, ...]:
 
 
 def stuck_member(state: State, i: int, fitting: Bools, among: Bools | None) -> StuckMember | None:
-    """Return where the group of pod i gets furthest, given the nodes `fitting` that pod alone."""
+    """Return where the group of pod i gets furthest, given the nodes `fitting` that pod alone.
+
+    A domain is named only if the group fits without its topology constraint.
+    """
     cluster, group = state.cluster, group_of(state.cluster, i)
     if group is None or not 0 < len(group.pending) <= _MAX_PLACEMENTS:
         return None
     running = [j for j in group.members if state.node_of[j] >= 0]
+    everywhere = np.ones(cluster.n_nodes, dtype=np.bool_) if among is None else among
+    if (stuck := _attempt(state.copy(), group, running, "", everywhere)) or not group.topology_keys:
+        return stuck
     merit = member_copies(state, i, group, fitting) * cluster.n_nodes + 1  # among equals, the largest
     domains = likeliest_domains(state, group, group.topology_keys, merit)
     attempts = []
     for domain in islice(domains, _MAX_PLACEMENTS // len(group.pending)):
         labels = cluster.nodes[int(domain.argmax())].metadata.labels
         name = ",".join(f"{key}={labels[key]}" for key in group.topology_keys)
-        nodes = domain if among is None else domain & among
-        if (attempt := _attempt(state.copy(), group, running, name, nodes)) is None:
+        if (attempt := _attempt(state.copy(), group, running, name, domain & everywhere)) is None:
             return None
         attempts.append(attempt)
     return max(attempts, key=lambda each: (each.beside.members, each.nodes.sum()), default=None)

@@ -79,17 +79,17 @@ def _user_limit_against(retry: Retry, i: int, *, lacks_devices: bool) -> Fact | 
 
 
 def guard_causes(
-    retry: Retry, causes: Mapping[int, RootCause], *, is_optimal: bool = False
+    retry: Retry, causes: Mapping[int, RootCause], *, with_defaults: bool = False
 ) -> dict[int, RootCause]:
     """Return a new cause for the pods that only a guard, a limit or a queue's policy keeps from preempting.
 
-    The default limits restrict only a plan that `is_optimal`.
+    The default limits are tried only `with_defaults`, since kube-scheduler does not have them.
     """
     cluster, classes = retry.cluster, defaultdict(list)
     limits = cluster.snapshot.limits
     # Without any evictions, the question is what fits as it is.
     has_limits = limits.has_user_limits and limits.evictions != 0
-    defaults = HarmRetry(retry) if is_optimal and may_do_harm(cluster) else None
+    defaults = HarmRetry(retry) if with_defaults and may_do_harm(cluster) else None
     policies = None
     if cluster.snapshot.managed_jobs and limits.evictions != 0:
         from .queue_policies import QueuePolicies

@@ -72,7 +72,7 @@ def pending_causes(
     solved: SolvedRound,
     better: Plan | None = None,
     *,
-    by_request: bool = False,
+    is_summary: bool = False,
     deadline: Deadline | None = None,
 ) -> tuple[PendingCause, ...]:
     """Return the causes of a plan's unscheduled pods, most pods first.
@@ -83,8 +83,9 @@ def pending_causes(
         A better plan of the same round. The additional pods that it places are reported as pending only
         because of the scheduling order, or of a right that kube-scheduler lacks. Neither applies to the plan
         of a user's scheduler.
-    by_request : bool
-        As in `grouped`.
+    is_summary : bool
+        Whether the causes are those of `explain`. They are then grouped by request, and may name the default
+        limits even for kube-scheduler's plan, as they say what any plan would need.
     deadline : Deadline, optional
         It ends the retries of a large round. If it leaves time, a short search shows which further pods
         of an optimal plan the default limits hold back.
@@ -98,14 +99,14 @@ def pending_causes(
     retry = Retry(state, deadline=deadline or NEVER)
     causes = root_causes(state, (i for i in pods if i not in gained), retry=retry)
     is_optimal = solved.plan.scheduler == "optimal"
-    guarded = guard_causes(retry, causes, is_optimal=is_optimal)
+    guarded = guard_causes(retry, causes, with_defaults=is_optimal or is_summary)
     may_search = is_optimal and any(causes[i].kind not in _ORDER_INDEPENDENT for i in causes.keys() - guarded)
     if may_search and deadline and (beyond := plan_beyond_limits(solved, deadline)):
         plan, limit = beyond
         causes |= {i: causes[i]._replace(fact=limit) for i in _gained(solved, plan) & causes.keys()}
     causes |= guarded
     causes = {i: causes.get(i) or gained.get(i, _ORDER_CAUSE) for i in pods}
-    return tuple(_with_fragmentation(retry, each) for each in grouped(state, causes, by_request=by_request))
+    return tuple(_with_fragmentation(retry, each) for each in grouped(state, causes, by_request=is_summary))
 
 
 def _with_fragmentation(retry: Retry, cause: PendingCause) -> PendingCause:
@@ -131,7 +132,7 @@ def cause_of_pod(cluster: Cluster, state: State, i: int) -> RootCause:
     return (
         _extra_right(cluster, i, guarded or cause)
         or guarded
-        or guard_causes(retry, {i: cause}, is_optimal=True).get(i, cause)
+        or guard_causes(retry, {i: cause}, with_defaults=True).get(i, cause)
     )
 
 
@@ -219,7 +220,7 @@ def pending_summary(
     timetable = Timetable(options.time_limit, is_timed=options.work_limit is None)
     greedy = solve_greedy_round(options.applied_to(snapshot), watch=watch, time_limit=options.time_limit)
     timetable.end_stage("greedy and its replay")
-    plan, causes = greedy.plan, pending_causes(greedy, by_request=True, deadline=timetable.end)
+    plan, causes = greedy.plan, pending_causes(greedy, is_summary=True, deadline=timetable.end)
     harm = tuple(harm_notes(greedy, deadline=timetable.end))
     recorded = (*contradictions(snapshot, plan), *creation_failures(snapshot))
     selectors, starting = ineffective_selectors(greedy.cluster), _starting_pods(snapshot)
@@ -242,7 +243,7 @@ def pending_summary(
             best = with_extra_rights(
                 solve_round(snapshot, search, progress, watch=watch, like=greedy.cluster)
             )
-            causes = pending_causes(greedy, best, by_request=True, deadline=timetable.end)
+            causes = pending_causes(greedy, best, is_summary=True, deadline=timetable.end)
             interrupted = best.stats.interrupted
             # That is known if every tier is proven, down to the last one that counts placed pods.
             placements = [k for k, tier in enumerate(best.tiers) if kind_of(tier.name) == "scheduled"]

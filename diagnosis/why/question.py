@@ -30,7 +30,7 @@ from .price import cost_of_placing
 from .reasons import reasons_of
 from .reasons.origins import origin_of
 from .spread_counts import spread_counts_field
-from .subjects import cause_of, find_subject
+from .subjects import cause_of, find_subject, group_subject
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -92,9 +92,7 @@ def why(
     options = replace(options, limits=EvictionLimits())
     document: dict[str, Any] = {
         "instance": snapshot.name,
-        "subject": subject.name,
-        "priority": max(info.priority for info in subject.infos),
-        "pods": [info.key for info in subject.infos],
+        **_subject_fields(subject),
         **({"limits": limits.model_dump(by_alias=True)} if (limits := limits_of(cluster)) else {}),
     }
 
@@ -117,13 +115,32 @@ def why(
     # No plan places it. A core found by counting still needs to be minimised, and to get its witnesses.
     search = CoreSearch(query, reasons, options_for_step(options, deadline), cluster)
     core = search.find_core(counting_core)
+    # The rules of a pod omit those of the other members, which may be what keeps its gang from starting.
+    if not subject.whole and subject.group and not all(each.only_this_lifted for each in core.witnesses):
+        gang = group_subject(cluster, subject.group)
+        gang_reasons = reasons_of(gang)
+        if not deadline.expired and (counted := group_core_by_counting(gang, gang_reasons)):
+            gang_query = replace(query, asked=tuple(sorted(gang.keys)))
+            gang_search = CoreSearch(gang_query, gang_reasons, options_for_step(options, deadline), cluster)
+            gang_core = gang_search.find_core(counted)
+            if gang_core.proven and all(each.only_this_lifted for each in gang_core.witnesses):
+                subject, search, core = gang, gang_search, gang_core
+                document |= _subject_fields(gang)
     document |= _impossible(subject, core) | ({} if core.proven else timing())
-    if describe and (cause := cause_of(subject)):
+    if describe and (cause := cause_of(subject, with_guards=True)):
         document["rootCause"] = describe(cause)
     if cores > 1 and core.proven:
         further, is_complete = other_cores(search, core, cores - 1)
         document |= {"otherCores": [_core(subject, other) for other in further], "allCores": is_complete}
     return document
+
+
+def _subject_fields(subject: Subject) -> dict[str, Any]:
+    return {
+        "subject": subject.name,
+        "priority": max(info.priority for info in subject.infos),
+        "pods": [info.key for info in subject.infos],
+    }
 
 
 # -- it cannot be placed --

@@ -9,6 +9,8 @@ from ...framework.rules.groups import group_of, groups
 from ...framework.runs.pod_names import full_name
 from ...framework.state.state import State
 from ...models.errors import KubestowError
+from ..causes.guards import guard_causes
+from ..causes.retry import Retry
 from ..causes.root_cause import root_cause
 from ..trace import find_pod
 from .reasons.base import Subject
@@ -45,11 +47,18 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
     return group_subject(cluster, matching_groups[0])
 
 
-def cause_of(subject: Subject) -> RootCause | None:
-    """Return a subject's root cause before the round; a member's own cause comes before its gang's."""
-    state = State.initial(subject.cluster)
-    causes = (root_cause(subject.cluster, state, info.index) for info in subject.representatives)
-    return min((c for c in causes if c.kind != "order"), key=lambda c: c.kind == "gang", default=None)
+def cause_of(subject: Subject, *, with_guards: bool = False) -> RootCause | None:
+    """Return a subject's root cause before the round; a member's own cause comes before its gang's.
+
+    `with_guards` also tries the rules that keep it from preempting.
+    """
+    retry = Retry(State.initial(subject.cluster))
+    pods = (info.index for info in subject.representatives)
+    causes = {i: root_cause(subject.cluster, retry.state, i, retry) for i in pods}
+    causes |= guard_causes(retry, causes, with_defaults=True) if with_guards else {}
+    return min(
+        (c for c in causes.values() if c.kind != "order"), key=lambda c: c.kind == "gang", default=None
+    )
 
 
 def pod_subject(cluster: Cluster, i: int) -> Subject:

@@ -297,7 +297,7 @@ def _cause(solved: SolvedRound, fitting: Fitting, *, may_evict: bool) -> Pending
     cause = root_cause(cluster, state, i)
     if not may_evict and cause.kind in ("capacity", "pinned") and _could_preempt(solved, i):
         cause = cause.with_facts(fact("may-evict"))
-    guarded = guard_causes(Retry(state), {i: cause}, is_optimal=True) if may_evict else {}
+    guarded = guard_causes(Retry(state), {i: cause}, with_defaults=True) if may_evict else {}
     return grouped(state, {i: cause} | guarded)[0]
 
 

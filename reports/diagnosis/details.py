@@ -161,7 +161,6 @@ def _preemption_text(preemption: NoPreemption) -> str:
             return f"preempting all pods of a priority below {preemption.priority} would free too little"
         case "guarded":
             return (
-                f"it could preempt {listed(preemption.victims, 3)}, but PDB "
-                f"{listed(preemption.budgets, 3)} is guarded against priorities below {preemption.guard}, "
-                f"and it has {preemption.priority}"
+                f"it could preempt {listed(preemption.victims, 3)}, but only priority {preemption.guard} "
+                f"or more may violate PDB {listed(preemption.budgets, 3)}, and it has {preemption.priority}"
             )

@@ -11,7 +11,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.fact_rules import FactRule
-from ...models.pending import BrokenRule, PendingCause, PendingSummary, StartingPods
+from ...models.pending import BrokenRule, Fact, PendingCause, PendingSummary, StartingPods
 from ..terminal.entries import Entry, entries_section
 from ..terminal.evictions import evictions_section
 from ..terminal.text import count
@@ -37,14 +37,18 @@ _COMMANDS: Final = {
     **dict.fromkeys(("quota", "nodes", "pinned", "size", "constraint"), _SUGGEST),
 }
 """The command to suggest for each kind of cause. Other kinds get `explain`."""
-_COMMANDS_BY_RULE: Final = {
+_LIFTING_COMMANDS: Final = {
     "guarded": f"{_SUGGEST} --others-may-wait",
     **dict.fromkeys(("violation-limit", "eviction-limit"), "solve {source}"),
-    **dict.fromkeys(("default-limit", "protected-pod"), _SUGGEST),
+    **dict.fromkeys(("default-limit", "protected-pod"), "solve {source} --disruption any"),
+    "queue-policy": "",
+}
+"""The command that lifts a rule against preemption, whatever other fixes exist; empty if none does."""
+_COMMANDS_BY_RULE: Final = {
+    **_LIFTING_COMMANDS,
     "device-constraint": _WHY,
     "conflict": _WHY,
     "would-fit": _SUGGEST,
-    "queue-policy": _SUGGEST,
     "fragmented": _REBALANCE,
 }
 """The command for the first of a cause's facts that is listed here, in place of that for its kind."""
@@ -54,7 +58,14 @@ _HOLDS_WITH_STEPS: Final[tuple[FactRule, ...]] = ("no-flavor", "short-group", "s
 
 def _command_by_rule(cause: PendingCause) -> str | None:
     facts = (*(cause.fact.tree() if cause.fact else ()), *(cause.details.facts if cause.details else ()))
-    return next((_COMMANDS_BY_RULE[each.rule] for each in facts if each.rule in _COMMANDS_BY_RULE), None)
+    commands = (_COMMANDS_BY_RULE[each.rule] for each in facts if each.rule in _COMMANDS_BY_RULE)
+    return next(commands, _SUGGEST if cause.kind == "capacity" and _has_second_rule(cause.fact) else None)
+
+
+def _has_second_rule(fact: Fact | None) -> bool:
+    """Whether a rule keeps the pods off capacity that is free, or that they could free."""
+    facts = (*fact.tree(), fact.scope) if fact else ()
+    return any(each and each.rule in ("allowed-nodes", "after-preemption") for each in facts)
 
 
 def is_shortage(cause: PendingCause) -> bool:
@@ -63,17 +74,19 @@ def is_shortage(cause: PendingCause) -> bool:
 
 
 def next_command(cause: PendingCause, source: str = "INSTANCE", *, comparing: bool = False) -> str:
-    """Return the next command to run for a cause. `source` holds the arguments that select the input."""
+    """Return the next command to run for a cause, if any. `source` holds the input's arguments."""
     if cause.fact and cause.fact.rule == "recorded":  # no command can say more about this input
         return "kubestow explain --live"
     template = _COMMANDS.get(cause.kind, _EXPLAIN)
     if cause.fact and cause.fact.rule in _HOLDS_WITH_STEPS:
         template = _SUGGEST
-    if by_rule := _command_by_rule(cause):
+    if (by_rule := _command_by_rule(cause)) == "":
+        return ""
+    if by_rule:
         template = by_rule
     elif cause.fact and cause.fact.rule == "extra-right" and cause.kind != "order":
         template = "solve {source}"
-    if cause.fixes and cause.kind != "terminating":
+    if cause.fixes and cause.kind != "terminating" and by_rule not in _LIFTING_COMMANDS.values():
         # `suggest` has the alternatives and their commands; `provision` has nodes for all the pods
         is_partial = max(fix.places for fix in cause.fixes) < len(cause.pods)
         template = template if cause.kind == "capacity" and is_partial else _SUGGEST
@@ -94,7 +107,9 @@ def root_cause_lines(document: Mapping[str, Any], pod: str, view: View) -> list[
     if cause.get("remedy"):
         lines.append(Text(f"  {CHECK}: {cause['remedy']}"))
     if cause["kind"] not in ("held", "rejected") or cause.get("rule") in _HOLDS_WITH_STEPS:
-        template = _WHY if cause.get("rule") == "extra-right" else _SUGGEST
+        template = _LIFTING_COMMANDS.get(
+            cause.get("rule"), _WHY if cause.get("rule") == "extra-right" else _SUGGEST
+        )
         command = "kubestow " + template.format(source=view.source, pod=shlex.quote(pod))
         lines.append(Text(f"  next: {command}", no_wrap=True, overflow="ignore"))
     return lines
@@ -217,6 +232,7 @@ def causes_section(
         steps = command_lines(
             best_changes(cause), None if view.show_all else max(_COMMAND_LINES // len(ranked), 1)
         )
-        steps += [f"next: {next_command(cause, view.source, comparing=comparing)}"] if commands else []
+        if commands and (command := next_command(cause, view.source, comparing=comparing)):
+            steps.append(f"next: {command}")
         entries.append(Entry(cause.pods, cause.text, lines, steps))
     return entries_section(title, entries, view, limit + len(late_order))

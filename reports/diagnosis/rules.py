@@ -6,6 +6,8 @@ The fields are the fact's `values`, and:
 
 - `objects`: the first few of its objects, and `quoted`: the first one, for a shell.
 - `are`, `do`: these verbs, in the number of its objects.
+- `some`: "one or more of " if it has several objects, which may be those of several pods.
+- `pdbs`: its objects as PDBs, in the same way.
 - `scope`: the pods' eligible nodes, as a plural noun.
 - `also`: the sentences of its further facts. Without this field, they follow the sentence.
 """
@@ -23,7 +25,9 @@ _CREATE_VOLUME: Final = "create a matching PersistentVolume, or use a StorageCla
 _EXPAND: Final = "apply the claim first, or use --expand (expand=True in Python) to bind it"
 _UNSELECT: Final = f"remove the claim's annotation {SELECTED_NODE}"
 _RELABEL: Final = "kubectl label --overwrite node {node} {label}"
-_EXCLUDES: Final = "excludes all {scope} that have free capacity"
+EXCLUDES: Final = "excludes all {scope} that have free capacity"
+ONE_OBSTACLE: Final = "is one obstacle on {scope}"
+"""It replaces `EXCLUDES` before a further cause, since no node may have free capacity then."""
 _NO_FALLBACK: Final = "the fallback criterion NodeProvisioningFailed is not met"
 
 _SCOPES: Final[_Words] = {
@@ -284,23 +288,26 @@ _CAPACITY: Final[_Words] = {
         "compare that attribute in the ResourceSlices, or drop the constraint",
     ),
     "guarded": (
-        "preemption would violate PDB {objects}, which {are} guarded below priority {priority}",
+        "preemption would violate {pdbs}, which only priority {priority} or more may violate",
         "use a priority of {priority} or more, or let the PDB allow more disruptions",
     ),
     "default-limit": (
-        "fits only if PDB {objects} {are} violated further than by kube-scheduler",
+        "fits only if {pdbs} {are} violated further than by kube-scheduler",
         "let the PDB allow more disruptions, or accept that with --disruption any",
     ),
     "protected-pod": (
-        "fits only if the protected {objects} {are} evicted",
-        "stop or move that pod yourself, or accept its loss with --disruption any",
+        "fits only if {some}the protected {objects} {are} evicted",
+        "stop or move such a pod yourself, or accept its loss with --disruption any",
     ),
     "violation-limit": (
-        "preemption would violate PDB {objects}, beyond --max-violations {count}",
+        "preemption would violate {pdbs}, beyond --max-violations {count}",
         "raise that limit, or let the PDB allow more disruptions",
     ),
     "eviction-limit": ("can fit by a preemption, beyond --max-evictions {count}", "raise that limit"),
-    "queue-policy": ("a preemption would help, but {subject} allows it only with {constraint}", ""),
+    "queue-policy": (
+        "a preemption would help, but {subject} allows it only with {constraint}",
+        "change spec.preemption of {subject} accordingly",
+    ),
     "fragmented": ("the free capacity is fragmented: other nodes have enough for {objects}", ""),
     "claim-elsewhere": (
         "the shared ResourceClaim {claim} is allocated on {location}, and no eligible node reaches it",
@@ -331,14 +338,14 @@ _CAPACITY: Final[_Words] = {
     "idle-devices": ("devices that match a request are unallocated on {objects}", ""),
     "other-devices": ("devices of the same driver that match no request are idle on {objects}", ""),
     "conflict": ("no placement satisfies: {constraint}", ""),
-    "further-cause": ("even without that rule, {also}", ""),
+    "further-cause": ("another obstacle remains without it: {also}", ""),
     "after-preemption": ("after a preemption, {also}", ""),
     "may-evict": ("", "with --evict, more may fit by preemption"),
 }
 _OTHER_PODS: Final[_Words] = {
-    "spread": (f"topology spread over {{subject}} {_EXCLUDES}", ""),
+    "spread": (f"topology spread over {{subject}} {EXCLUDES}", ""),
     "min-domains": (
-        f"topology spread over {{subject}} (minDomains {{minDomains}}, but {{domains}} eligible) {_EXCLUDES}",
+        f"topology spread over {{subject}} (minDomains {{minDomains}}, but {{domains}} eligible) {EXCLUDES}",
         "add an eligible node in a new domain of {subject}",
     ),
     "fallback-timeout": (
@@ -354,9 +361,9 @@ _OTHER_PODS: Final[_Words] = {
         "the fallback criterion PreemptionFailed is not met",
         "wait until kube-scheduler has rejected the pods without nominating a node",
     ),
-    "anti-affinity": (f"pod anti-affinity over {{subject}} {_EXCLUDES}", ""),
-    "affinity": (f"pod affinity to pods {{selector}} over {{subject}} {_EXCLUDES}", ""),
-    "host-port": (f"{{subject}}, which is in use, {_EXCLUDES}", ""),
+    "anti-affinity": (f"pod anti-affinity over {{subject}} {EXCLUDES}", ""),
+    "affinity": (f"pod affinity to pods {{selector}} over {{subject}} {EXCLUDES}", ""),
+    "host-port": (f"{{subject}}, which is in use, {EXCLUDES}", ""),
     "own-replica": ("", "run no more replicas than there are nodes for them"),
     "other-revision": (
         "the pod in the way belongs to another revision of the same workload",
@@ -375,13 +382,13 @@ _OTHER_PODS: Final[_Words] = {
         "",
         "change the port of the LoadBalancer Service, or take it from its users, such as {objects}",
     ),
-    "volume-limit": (f"the limit on attached volumes of {{subject}} {_EXCLUDES}", ""),
-    "absent-driver": (f"the missing CSI driver {{subject}} {_EXCLUDES}", ""),
-    "volume-in-use": (f"a volume in use by another pod ({{subject}}) {_EXCLUDES}", ""),
-    "queue-quota": (f"the queue's quota {_EXCLUDES}", ""),
-    "other-filter": (f"the filter {{subject}} {_EXCLUDES}", ""),
-    "moved-spread": (f"topology spread {_EXCLUDES}", ""),
-    "shared-volume": (f"a shared ReadWriteOnce volume {_EXCLUDES}", ""),
+    "volume-limit": (f"the limit on attached volumes of {{subject}} {EXCLUDES}", ""),
+    "absent-driver": (f"the missing CSI driver {{subject}} {EXCLUDES}", ""),
+    "volume-in-use": (f"a volume in use by another pod ({{subject}}) {EXCLUDES}", ""),
+    "queue-quota": (f"the queue's quota {EXCLUDES}", ""),
+    "other-filter": (f"the filter {{subject}} {EXCLUDES}", ""),
+    "moved-spread": (f"topology spread {EXCLUDES}", ""),
+    "shared-volume": (f"a shared ReadWriteOnce volume {EXCLUDES}", ""),
     "nominated": (
         "nominated to {node}, and waiting for terminating pods there: {objects}",
         "",

@@ -108,7 +108,7 @@ def _answer_report(document: SuggestDocument, answer: Suggestions) -> list[Rende
         lines.append(Text(f"Blocked by: {listed(answer.blocking, 4)}"))
     lines += _step_table(answer)
     for number, suggestion in enumerate(answer.suggestions, start=1):
-        lines += _suggestion_details(number, suggestion, answer.suggestions[number:])
+        lines += _suggestion_details(number, suggestion, answer)
     if answer.answer != "placed":
         lines.append(Text(f"\n{_search_summary(document, answer)}", "dim"))
     return lines
@@ -153,11 +153,11 @@ def _step_table(answer: Suggestions) -> list[RenderableType]:
     )
 
 
-def _suggestion_details(
-    number: int, suggestion: Suggestion, later: tuple[Suggestion, ...]
-) -> list[RenderableType]:
-    nodes = sorted(set(suggestion.placed.values()))
-    parts = [f"goes to {listed(nodes, 3)}", *loss_texts(_steps(suggestion))]
+def _suggestion_details(number: int, suggestion: Suggestion, answer: Suggestions) -> list[RenderableType]:
+    nodes, later = sorted(set(suggestion.placed.values())), answer.suggestions[number:]
+    subject = "pod" if answer.subject.startswith("Pod ") else "group"
+    place = f"{'nodes' if nodes[1:] else 'node'} {listed(nodes, 3)}"
+    parts = [f"the {subject} then runs on {place}", *loss_texts(_steps(suggestion))]
     if suggestion.also_placed:
         parts.append(f"{count(len(suggestion.also_placed), 'similar pod')} would run too")
     if suggestion.evicted:

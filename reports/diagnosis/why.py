@@ -195,13 +195,14 @@ def _core_report(document: Mapping[str, Any]) -> list[RenderableType]:
         return [Text("No removable rule blocks it: see `kubestow explain` without --why.")]
     lines: list[RenderableType] = [Text(_core_summary(document), "bold")]
     rows = [(_rule_text(row), row.get("origin", row["object"]), _outcome_without_rule(row)) for row in core]
-    title = "Blocking rules; lifting any one lets it run"
-    if len(core) == 1:
-        title = "Blocking rules"
+    title = "Blocking rules"
+    if len(core) > 1:
+        each_suffices = all(row["without"]["placed"] and row["without"]["others"] != "lifted" for row in core)
+        title += "; lifting any one lets it run" if each_suffices else "; together they keep it pending"
     parts = section(title, _RULE_COLUMNS, rows, plural_noun="rules")
     all_cores = [core, *(other["core"] for other in document.get("otherCores", ()))]
     if any(row["without"]["others"] == "lifted" for rules in all_cores for row in rules):
-        parts.append(Text("  * if the rules not listed here are also lifted", "dim"))
+        parts.append(Text("  * only if the rules not listed here are also lifted", "dim"))
     for row in core:
         if "counts" in row:
             parts += _spread_count_table(row["counts"])

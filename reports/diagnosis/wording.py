@@ -10,7 +10,7 @@ from pydantic import BaseModel
 
 from ...models.inputs.step_costs import ROLLOUT, TOLERATION
 from ...models.pending import PendingCause, first_names
-from .rules import RULES, SPECIAL_VALUES
+from .rules import EXCLUDES, ONE_OBSTACLE, RULES, SPECIAL_VALUES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -90,6 +90,8 @@ def root_cause_document(cause: RootCause) -> dict[str, str]:
 def text_of(fact: Fact) -> str:
     """Return a fact as a clause that can follow a count of pods."""
     template, fields = RULES[fact.rule][0], _fields(fact)
+    if any(each.rule == "further-cause" for each in fact.also):
+        template = template.replace(EXCLUDES, ONE_OBSTACLE)
     text = template.format_map(fields)
     if fact.scope and fact.objects and "{objects}" not in template:  # the nodes of that scope
         text += f": {fields['objects']}"
@@ -104,10 +106,13 @@ def remedy_of(fact: Fact, is_tried: Callable[[Fact], bool] = lambda _: False) ->
 
 def _fields(fact: Fact) -> dict[str, str]:
     count = int(fact.values.get("count", len(fact.objects)))
+    # Each object of `devices` is the whole request of some of the pods.
+    objects = first_names(fact.objects, count, ", or for " if fact.rule == "devices" else ", ")
     return {
         **{name: SPECIAL_VALUES.get((name, value), str(value)) for name, value in fact.values.items()},
-        # Each object of `devices` is the whole request of some of the pods.
-        "objects": first_names(fact.objects, count, ", or for " if fact.rule == "devices" else ", "),
+        "objects": objects,
+        "some": "one or more of " if count > 1 else "",
+        "pdbs": f"one or more of the PDBs {objects}" if count > 1 else f"PDB {objects}",
         "quoted": shlex.quote(fact.objects[0]) if fact.objects else "",
         "are": "are" if count > 1 else "is",
         "do": "do" if count > 1 else "does",

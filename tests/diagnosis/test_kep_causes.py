@@ -91,7 +91,7 @@ def test_guard_is_named_with_its_budget(seed, conflict):
     jobs = [job.member("g"), group("g", gang=allowed + 1)] if conflict == "gang" else [job]
     common = [*racks(n), budget("keep", app="svc", allowed=allowed), *jobs]
     cause = only_cause(common, [each.guard(guard) for each in running], running)
-    assert f"PDB default/keep, which is guarded below priority {guard}" in cause.text
+    assert f"PDB default/keep, which only priority {guard} or more may violate" in cause.text
     assert next_command(cause).startswith("kubestow suggest")
 
 

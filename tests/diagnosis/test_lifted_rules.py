@@ -12,8 +12,11 @@ from support.sweeps import seeds
 import kubestow as ks
 from kubestow.diagnosis import conflicts
 from kubestow.diagnosis.causes import lifted_limits, retry_budget
+from kubestow.diagnosis.why.question import why
 from kubestow.instances.manifests import snapshot_of
+from kubestow.reports.diagnosis.details import with_details
 from kubestow.reports.diagnosis.pending import next_command
+from kubestow.reports.diagnosis.wording import root_cause_document
 
 SEEDS = seeds(3, 60)
 HOST = "kubernetes.io/hostname"
@@ -91,6 +94,10 @@ def test_min_domains_comes_before_capacity_for_every_class():
 def test_shortage_follows_a_rule_whose_removal_does_not_suffice():
     cause = only_cause(*zones("a"), WEB.named("old").req(cpu="4").on("a"), WEB.spread("zone", min_domains=2))
     assert rules_of(cause) == ["min-domains", "further-cause", "shortage"]
+    assert cause.text.endswith(
+        "is one obstacle on eligible nodes; "
+        "another obstacle remains without it: not enough free cpu on eligible nodes"
+    )
 
 
 def test_min_domains_is_not_named_if_the_skew_is_too_large_without_it():
@@ -133,6 +140,7 @@ def test_shortage_names_the_rules_that_reject_the_nodes_with_capacity():
     running = [WEB.named("old").host_port(80).on("a"), pod("hog").req(cpu="4").on("b")]
     cause = only_cause(*zones("a", "b"), *running, WEB.spread("zone").host_port(80))
     assert cause.text == "not enough free cpu on eligible nodes allowed by host ports and topology spread"
+    assert next_command(cause) == "kubestow suggest INSTANCE default/web"
 
 
 @pytest.mark.parametrize("seed", seeds(12, 200))
@@ -219,6 +227,7 @@ def test_queue_policy_is_named_if_a_wider_one_admits_the_job(
 
     [cause] = plan_with(policy).pending_causes
     assert [each.values["constraint"] for each in cause.fact.also] == [setting] * bool(setting)
+    assert bool(next_command(cause)) != bool(setting)
     assert bool(plan_with(policy | wider).placed()) == bool(setting)
 
 
@@ -304,3 +313,44 @@ def test_guard_is_named_only_if_its_pod_is_on_the_preemptors_node(host, rule):
     db = pod("db").label(app="db").guard(1000).on(host)
     web = WEB.priority(5).select(pool="x").anti("zone", {"app": "db"})
     assert only_cause(*objects, db, web).fact.rule == rule
+
+
+@pytest.mark.parametrize(
+    "is_protected, text",
+    [
+        (False, "fits only if PDB default/db is violated further than by kube-scheduler"),
+        (True, "fits only if one or more of the protected default/db-a, default/db-b are evicted"),
+    ],
+)
+def test_every_command_names_the_default_limit_and_leads_beyond_it(is_protected, text):
+    db = pod("db").label(app="db").req(cpu="3")
+    db = db.annotate("karpenter.sh/do-not-disrupt", "true") if is_protected else db
+    objects = [node(name).label(rack=rack) for name, rack in zip("abc", "rrs", strict=True)]
+    objects += [db.named(f"db-{name}").on(name) for name in "ab"]
+    objects += [] if is_protected else [budget("db", app="db", allowed=0)]
+    objects += [group("g", "rack", gang=2), pod("w").req(cpu="3").priority(5).member("g").times(2)]
+    objects += [pod("top").req(cpu="4").priority(9).on("c")]
+    snapshot = cluster(*objects)
+    for [cause] in (solved(snapshot).pending_causes, ks.pending(snapshot).summary.causes):
+        assert cause.text == text
+        assert next_command(cause) == "kubestow solve INSTANCE --disruption any"
+    assert why(snapshot, "g", describe=root_cause_document)["rootCause"]["text"] == text
+
+
+def two_racks(tainted=""):
+    hosts = {name: node(name).label(rack="r" if name in "abc" else "s") for name in "abcdef"}
+    return [each.taint("x") if name in tainted else each for name, each in hosts.items()]
+
+
+def test_details_name_no_rack_if_the_whole_cluster_is_short():
+    gang = group("g", "rack", gang=7), pod("w").req(cpu="3").member("g").times(7)
+    text = with_details(only_cause(*two_racks(), *gang))
+    assert "the eligible nodes have capacity for 6" in text
+    assert "rack" not in text
+
+
+def test_core_of_a_member_has_the_rules_that_stop_its_gang():
+    gang = group("g", "rack", gang=3), pod("w").req(cpu="3").member("g").times(3)
+    answer = why(cluster(*two_racks(tainted="bcef"), *gang), "w-0")
+    assert answer["subject"] == "PodGroup default/g"
+    assert {row["kind"] for row in answer["core"]} == {"taint", "request", "minCount"}

@@ -57,20 +57,20 @@ def test_equivalent_pods_are_counted():
 @pytest.mark.parametrize(
     "changes, expected",
     [
-        pytest.param({}, "1: goes to n\n", id="all is proven"),
+        pytest.param({}, "1: the pod then runs on node n\n", id="all is proven"),
         pytest.param(
             {"cheapest": False},
-            "1: goes to n; a cheaper change may exist\n",
+            "1: the pod then runs on node n; a cheaper change may exist\n",
             id="cheaper change is undecided",
         ),
         pytest.param(
             {"proven": False},
-            "1: goes to n; the plan is not proven optimal\n",
+            "1: the pod then runs on node n; the plan is not proven optimal\n",
             id="the plan is not proven",
         ),
         pytest.param(
             {"evicted": ("shop/a",), "left_out": ("shop/b",)},
-            "1: goes to n; shop/a would be evicted; shop/b would be left unscheduled\n",
+            "1: the pod then runs on node n; shop/a would be evicted; shop/b would be left unscheduled\n",
             id="other pods are evicted or displaced",
         ),
     ],

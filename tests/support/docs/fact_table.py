@@ -7,7 +7,7 @@ from kubestow.reports.diagnosis.rules import RULES
 from support.docs.marked_page import replace_between_marks, run_generator
 
 PAGE = Path(__file__).parents[3] / "docs/reference/facts.md"
-NOT_VALUES = {"objects", "quoted", "are", "do", "scope", "also"}
+NOT_VALUES = {"objects", "quoted", "are", "do", "some", "pdbs", "scope", "also"}
 
 
 def values_of(rule):
@@ -17,7 +17,9 @@ def values_of(rule):
 
 def cell(template):
     fields = {field: f"*{field}*" for _, field, _, _ in Formatter().parse(template) if field}
-    return template.format_map(fields | {"are": "is", "do": "does", "quoted": "*objects*"})
+    return template.format_map(
+        fields | {"are": "is", "do": "does", "quoted": "*objects*", "some": "", "pdbs": "PDB *objects*"}
+    )
 
 
 def updated_page(page):

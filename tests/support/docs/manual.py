@@ -25,7 +25,7 @@ def run(command):
 
 def masked(text):
     """Hide times, and the choice among equally good nodes."""
-    return re.sub(r"\d+\.\d s\b|(?<=goes to )n-\d\b", "*", text)
+    return re.sub(r"\d+\.\d s\b|(?:(?<=goes to )|(?<=runs on node ))n-\d\b", "*", text)
 
 
 def excerpt(output, shown):
