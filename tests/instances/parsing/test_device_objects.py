@@ -9,6 +9,7 @@ from support.builders.devices import DRIVER, gpu
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.parsing import objects
+from kubestow.instances.parsing.device_objects import DeviceReader
 from kubestow.models.errors import InputError
 
 COUNTERS = {"card": {"memory": "4"}}
@@ -99,7 +100,7 @@ def test_templates_agree_with_full_validation_for_any_changed_field(monkeypatch,
     for raw in (first, second):
         raw["metadata"]["uid"] = raw["metadata"]["name"] * stored
     from_templates = [outcome(first, raw) for raw in variants(second)]
-    for reader in (objects.DeviceReader, objects.ReplicaReader):
+    for reader in (DeviceReader, objects.ReplicaReader):
         monkeypatch.setattr(reader, "read", lambda *_, **__: None)
     for raw, actual in zip(variants(second), from_templates, strict=True):
         assert actual == outcome(first, raw), raw

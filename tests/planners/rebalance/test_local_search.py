@@ -75,7 +75,8 @@ def test_relaxed_optimum_is_packed_when_no_exchange_is_left(monkeypatch):
 def test_relaxed_optimum_replaces_freed_nodes_that_need_more_moves(monkeypatch):
     monkeypatch.setattr(MoveLocalSearch, "start", lambda self, end: self._close_in_batches([0, 2], end))
     monkeypatch.setattr(MoveLocalSearch, "exchange_nodes", lambda *_: False)
-    assert search(loaded("1111", "6", "221", "5"), work=0.4) == Freed(free=2, moves=2, bound=2)
+    # The moves get a turn once the tier above, which has no bound here, has stalled.
+    assert search(loaded("1111", "6", "221", "5"), work=2) == Freed(free=2, moves=2, bound=2)
 
 
 @pytest.mark.slow
