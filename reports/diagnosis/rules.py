@@ -288,7 +288,7 @@ _CAPACITY: Final[_Words] = {
         "compare that attribute in the ResourceSlices, or drop the constraint",
     ),
     "guarded": (
-        "preemption would violate {pdbs}, which only priority {priority} or more may violate",
+        "preemption would violate {pdbs}, which only priority {priority} or more may violate (a guard)",
         "use a priority of {priority} or more, or let the PDB allow more disruptions",
     ),
     "default-limit": (
