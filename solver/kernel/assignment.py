@@ -14,6 +14,7 @@ everything since the last commit.
 
 from __future__ import annotations
 
+import math
 from typing import Final
 
 from .counters import blocking_counter, count_class
@@ -72,22 +73,27 @@ def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float
     The entering pod has the class `cls`, and `leaving` is an item. Either may be `NONE`, for no pod: as an
     index, that selects the row of zeros at the end of `demand` and `load`.
     """
+    return change_below(s, node, cls, leaving, math.inf)
+
+
+def change_below(s: SearchArrays, node: int, cls: int, leaving: int, limit: float) -> float:
+    """Return `overload_change` if that is below a limit, and else any number that is not."""
     change = 0.0
-    for d in range(s.end_of_meters[node]):
+    for d in range(min(max(s.end_of_demand[cls], s.end_of_load[leaving]), s.end_of_meters[node])):
         added = s.demand[cls, d] - s.load[leaving, d]
         penalty = s.overload_penalty[node, d] * added_overload(s.free[node, d], added)
         change += penalty + s.dual_price[node, d] * added
-    if s.shape[cls]:
+    if change < limit and s.shape[cls]:  # devices can only add to it
         change += choose_cards(s, node, cls, leaving)
     return change
 
 
 def fits(s: SearchArrays, cls: int, node: int) -> bool:
     """Whether a node has the capacity for a pod."""
-    for d in range(s.end_of_meters[node]):
+    for d in range(min(s.end_of_demand[cls], s.end_of_meters[node])):
         if s.free[node, d] < s.demand[cls, d]:
             return False
-    return s.shape[cls] == 0 or choose_cards(s, node, cls, NONE) == 0
+    return s.n_exceeded[node] == 0 and (s.shape[cls] == 0 or choose_cards(s, node, cls, NONE) == 0)
 
 
 def passes_static_filters(s: SearchArrays, item: int, node: int) -> bool:
@@ -187,13 +193,15 @@ def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
 
 def add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
     """Add an item's load to a node (1) or remove it (-1), and update the list of overloaded nodes."""
-    n_exceeded = 0
-    for d in range(s.end_of_meters[node]):
-        added = sign * s.load[item, d]
-        s.totals[TOTAL_OVERLOAD] += s.initial_penalty[d] * added_overload(s.free[node, d], added)
-        s.totals[FOOTPRINT_CHANGE] += s.dual_price[node, d] * added
-        s.free[node, d] -= added
-        n_exceeded += int(s.free[node, d] < 0)
+    n_exceeded, overload, footprint = s.n_exceeded[node], 0.0, 0.0
+    for d in range(min(s.end_of_load[item], s.end_of_meters[node])):
+        added, free = sign * s.load[item, d], s.free[node, d]
+        overload += s.initial_penalty[d] * added_overload(free, added)
+        footprint += s.dual_price[node, d] * added
+        s.free[node, d] = free - added
+        n_exceeded += int(free - added < 0) - int(free < 0)
+    s.totals[TOTAL_OVERLOAD] += overload
+    s.totals[FOOTPRINT_CHANGE] += footprint
     if n_exceeded and not s.n_exceeded[node]:
         s.overloaded[s.scalars[N_OVERLOADED]] = node
         s.overloaded_position[node] = s.scalars[N_OVERLOADED]

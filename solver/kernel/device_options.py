@@ -104,8 +104,9 @@ def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
 
 def write_load(s: SearchArrays, item: int, cls: int, node: int, cards: int) -> int:
     """Set the load of an item that enters a node, choosing its devices if need be; return its choice."""
-    for d in range(s.free.shape[1]):
+    for d in range(max(s.end_of_load[item], s.end_of_demand[cls])):
         s.load[item, d] = s.demand[cls, d]
+    s.end_of_load[item] = s.free.shape[1] if s.shape[cls] else s.end_of_demand[cls]
     if cards == ANY_CARDS and s.shape[cls]:
         choose_cards(s, node, cls, NONE)
         cards = s.scalars[CARDS]

@@ -28,14 +28,16 @@ from numba.extending import (
 )
 
 from ...framework.loops.types import SAMPLE_BY_TYPE
-from .assignment import fits, overload_change, passes_static_filters
+from .assignment import change_below, fits, overload_change, passes_static_filters
 from .counters import blocks_domain, is_in_zones
 from .device_options import added_overload
 from .items import class_on, random_below
 from .master import column_cost, dual_value, row_of, variable_price
 from .master import random_below as master_random_below
 from .master_state import MasterArrays
+from .pod_placement import lowest_price
 from .relaxation import run_task as relaxation_task
+from .repair_moves import draw_smaller, shifts_overload
 from .search import run_task as search_task
 from .search_state import SearchArrays
 from .tables import EMPTY_VALUE_BY_TYPE
@@ -43,7 +45,8 @@ from .tables import EMPTY_VALUE_BY_TYPE
 # Inlining these is worth its compile time.
 _INLINED: Final[frozenset[object]] = frozenset(
     {random_below, master_random_below, class_on, overload_change, fits, passes_static_filters, row_of}
-    | {column_cost, dual_value, variable_price, blocks_domain, is_in_zones, added_overload}
+    | {column_cost, dual_value, variable_price, blocks_domain, is_in_zones, added_overload, change_below}
+    | {shifts_overload, lowest_price, draw_smaller}
 )
 
 

@@ -78,13 +78,17 @@ _NOISE_RANGE: Final = 8
 _NEGLIGIBLE_PRICE: Final = 1e-200
 
 
-def _ejection_price(s: SearchArrays, item: int) -> float:
-    """Return the price of an item's absence, with that of the budgets that its eviction exceeds."""
-    cls = s.item_class[item]
+def lowest_price(s: SearchArrays, item: int) -> float:
+    """Return the price of an item's absence, without any budget."""
     if s.scalars[EJECTS_PENDING_FREELY] and was_pending(s, item):
         # The chain expects to find another node for it. That is easier for a smaller pod.
-        return float(_NEGLIGIBLE_PRICE * s.size[cls])
-    price = s.absence_price[cls]
+        return float(_NEGLIGIBLE_PRICE * s.size[s.item_class[item]])
+    return float(s.absence_price[s.item_class[item]])
+
+
+def _ejection_price(s: SearchArrays, item: int) -> float:
+    """Return the price of an item's absence, with that of the budgets that its eviction exceeds."""
+    cls, price = s.item_class[item], lowest_price(s, item)
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
         budget = s.budgets.values[k, BUDGET]
         if not was_pending(s, item) and exceeds_budget(s, item, k):
@@ -117,13 +121,18 @@ def _may_eject(s: SearchArrays, item: int) -> bool:
 def _cheapest_relief(s: SearchArrays, node: int) -> int:
     """Return the item of an overloaded node with the lowest price for the overload that it removes."""
     best, best_ratio = NONE, FAILED
+    first, end = 0, s.end_of_meters[node]  # the range of the overloaded dimensions
+    while s.free[node, first] >= 0:
+        first += 1
+    while s.free[node, end - 1] >= 0:
+        end -= 1
     for kind in range(N_NODE_LISTS):  # its new pods, and then its victims
         item = first_item(s, node, kind)
         while is_item(s, item):
             relief = 0.0
-            for d in range(s.free.shape[1]):
+            for d in range(first, end):
                 relief += s.initial_penalty[d] * min(s.load[item, d], max(-s.free[node, d], 0.0))
-            if relief > 0:
+            if _MIN_NOISE * lowest_price(s, item) / best_ratio < relief:  # it may be the best
                 noise = _MIN_NOISE + random_below(s, _NOISE_RANGE)
                 ratio = _ejection_price(s, item) * noise / relief
                 if not can_move_alone(s, item):  # its whole gang would leave

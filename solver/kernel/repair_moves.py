@@ -21,6 +21,7 @@ from typing import Final
 from .assignment import (
     add_absence_cost,
     can_move_alone,
+    change_below,
     clear_journal,
     move,
     node_list_index,
@@ -33,6 +34,7 @@ from .assignment import (
 from .colocated_pods import colocating_counter, relocate_together
 from .counters import blocked_zones, is_in_zones
 from .dependants import remove_with_dependants
+from .device_options import added_overload
 from .items import class_on, first_item, is_absent, is_item, is_victim, random_below, random_node, was_pending
 from .pod_placement import place_dependants
 from .search_state import (
@@ -50,7 +52,7 @@ from .search_state import (
 from .victims import has_preemptor, top_priority
 
 # The nodes that one step compares for a relocation or swap, and the absent items for an exchange.
-_TARGET_NODES: Final = 24
+_TARGET_NODES: Final = 20
 _ENTERING_ITEMS: Final = 8
 # The further draws for a target in a zone that the pod may use.
 _ZONE_DRAWS: Final = 8
@@ -203,7 +205,7 @@ def _draw_item(s: SearchArrays, node: int, d: int) -> int:
     return chosen
 
 
-def _draw_smaller(s: SearchArrays, item: int, d: int) -> int:
+def draw_smaller(s: SearchArrays, item: int, d: int) -> int:
     """Draw an item that requests a little less of a resource; `NONE` if no item requests less.
 
     The smaller items are the first `n_smaller` of `by_demand[d]`, in increasing order. The draw is from the
@@ -231,6 +233,14 @@ def _may_swap(s: SearchArrays, item: int, other: int) -> bool:
     )
 
 
+def shifts_overload(s: SearchArrays, source: int, node: int, d: int, amount: float) -> bool:
+    """Whether moving an amount of a resource between two nodes lowers its penalty; a quick test of a swap."""
+    if amount <= 0:
+        return False
+    gain = s.overload_penalty[source, d] * min(amount, -s.free[source, d])
+    return bool(s.overload_penalty[node, d] * added_overload(s.free[node, d], amount) < gain)
+
+
 def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) -> tuple[float, int, int]:
     """Return the best change among some relocations and swaps, its node, and the other item of a swap."""
     source, node_list = s.node[item], node_list_index(s, item)
@@ -246,16 +256,19 @@ def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) 
         if node == source or not passes_static_filters(s, item, node):
             continue
         cls = class_on(s, item, node)
-        change = removal_change + overload_change(s, node, cls, NONE)
+        change = removal_change + change_below(s, node, cls, NONE, best_change - removal_change)
         if change < best_change and passes_filters(s, item, node, NONE):
             best_change, best_node, best_other = change, node, NONE
         other = first_item(s, node, NEW_PODS)
         while is_item(s, other):
-            has_other_shape = s.shape[s.item_class[other]] != s.shape[cls]
-            if has_other_shape if d >= s.first_card else s.load[other, d] < s.load[item, d]:
-                change = overload_change(s, node, cls, other)
+            if d >= s.first_card:
+                is_promising = s.shape[s.item_class[other]] != s.shape[cls]
+            else:
+                is_promising = shifts_overload(s, source, node, d, s.load[item, d] - s.load[other, d])
+            if is_promising:
+                change = change_below(s, node, cls, other, best_change - removal_change)
                 if change + removal_change < best_change:  # the source gains at most that much
-                    change += overload_change(s, source, s.class_when_moved[other], item)
+                    change += change_below(s, source, s.class_when_moved[other], item, best_change - change)
                     change += _move_penalty(s, other, removal_change)
                     if change < best_change and _may_swap(s, item, other):
                         best_change, best_node, best_other = change, node, other
@@ -274,13 +287,15 @@ def _best_close_swap(
     """
     source, best_other = s.node[item], NONE
     for _ in range(_CLOSE_SWAPS):
-        other = _draw_smaller(s, item, d)
+        other = draw_smaller(s, item, d)
         if other == NONE or is_absent(s, other) or s.node[other] == source:
             continue
         node = s.node[other]
-        change = overload_change(s, source, s.class_when_moved[other], item)
+        if not shifts_overload(s, source, node, d, s.load[item, d] - s.load[other, d]):
+            continue
+        change = change_below(s, source, s.class_when_moved[other], item, best_change)
         if change < best_change:
-            change += overload_change(s, node, class_on(s, item, node), other)
+            change += change_below(s, node, class_on(s, item, node), other, best_change - change)
             change += _move_penalty(s, other, removal_change)
             if change < best_change and _may_swap(s, item, other):
                 best_change, best_other = change, other
@@ -306,8 +321,10 @@ def _best_exchange(
         elif k < n_victims + _ENTERING_ITEMS:
             entering = _draw_entering(s, item)
         else:
-            entering = _draw_smaller(s, item, d)
+            entering = draw_smaller(s, item, d)
         if entering == NONE or not is_absent(s, entering):
+            continue
+        if s.peer_group[entering] > s.peer_group[item]:  # it could not make up for the item's absence
             continue
         if not s.movable[entering] or not can_move_alone(s, entering):
             continue
@@ -318,9 +335,10 @@ def _best_exchange(
         else:
             node = _draw_target(s, node_list_index(s, entering), s.total_of[s.layout[source], d])
         if node == source:
-            change = overload_change(s, source, s.item_class[entering], item)
+            change = change_below(s, source, s.item_class[entering], item, best_change)
         else:
-            change = removal_change + overload_change(s, node, s.item_class[entering], NONE)
+            change = change_below(s, node, s.item_class[entering], NONE, best_change - removal_change)
+            change += removal_change
         better = change < best_change and _may_exchange(s, item, entering, tier)
         if better and passes_filters(s, entering, node, item if node == source else NONE):
             best_change, best_entering, best_node = change, entering, node

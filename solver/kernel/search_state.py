@@ -143,6 +143,7 @@ class SearchArrays(NamedTuple):
     first_card: int  # the dimensions before this one are resources, and the others meters
     has_soft_counters: bool  # whether some counter costs in a tier instead of being a hard limit
     demand: FloatMatrix  # float[K + 1, D]
+    end_of_demand: IntVector  # [K + 1]: a class's demand is 0 from this dimension on
     shape: IntVector  # [K + 1]: the devices that a pending pod requests; 0 for none
     device_size: FloatVector  # float[K + 1]: the same as one number
     demands: RowLists  # by shape: (part, copies, whether they are of one request)
@@ -204,6 +205,7 @@ class SearchArrays(NamedTuple):
     cards: IntVector  # [I]: the cards that an item uses there
     target: IntMatrix  # [I, 2]: the node and cards that a task should give each item
     load: FloatMatrix  # float[I + 1, D]: the demand of a placed item, with its cards
+    end_of_load: IntVector  # [I + 1]: that load is 0 from this dimension on
     spare: FloatVector  # float[D]: scratch space of `choose_cards`, like the next
     chosen_options: IntVector
     movable: BoolVector  # bool[I]: whether the search may change the item

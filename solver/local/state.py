@@ -300,6 +300,7 @@ class _StateBuilder:
             **self._sorted_by_demand(resource_demand),
             "first_card": first_card,
             "demand": np.ascontiguousarray(np.vstack((demand, np.zeros(n_dimensions)))),
+            "end_of_demand": np.append(((demand != 0) * np.arange(1, n_dimensions + 1)).max(axis=1), 0),
             **device_tables(model, first_card),
             "size": self._size,
             "initial_penalty": penalty,
@@ -308,6 +309,7 @@ class _StateBuilder:
             "wasteful_nodes": np.full(_WASTEFUL_NODES, NONE),
             "overload_penalty": np.tile(penalty, (self._n_nodes, 1)),
             "load": np.zeros((self._n_items + 1, n_dimensions)),
+            "end_of_load": np.zeros(self._n_items + 1, dtype=np.int64),
         }
 
     def _scarcity(self, demand: FloatVector, free: FloatVector, masks: Sequence[Bools]) -> FloatVector:
