@@ -67,7 +67,7 @@ _OVERLOAD_WEIGHT: Final = 0.01
 # A replacement that keeps the cost must lower the footprint by this much.
 _MIN_FOOTPRINT_GAIN: Final = 1e-4
 # Growth of the penalty of an overload that a step fails to reduce, up to a limit that avoids overflow.
-_PENALTY_GROWTH: Final = 1.025
+_PENALTY_GROWTH: Final = 1.1
 _MAX_PENALTY: Final = 1e100
 # A step is a gain if it brings the total overload below this share of that at the last gain.
 _GAIN_RATIO: Final = 0.99
@@ -234,6 +234,19 @@ def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
     s.cost_limit[tier] += 1
     commit_or_undo(s, repair(s, tier, patience // 4) and is_no_worse(s, tier))
     return False
+
+
+def insert_at_cost(s: SearchArrays, item: int, tier: int, patience: int, extra_cost: int) -> bool:
+    """Insert an absent item of a higher tier, at the cost of `tier` alone; return whether it entered.
+
+    `insert` would sacrifice any tier between the two.
+    """
+    s.scalars[STEPS] += 1
+    limit_to_current_cost(s)
+    has_entered = _overfill_item(s, item) and within_limit(s, tier)
+    limit_to_current_cost(s)
+    s.cost_limit[tier] += extra_cost
+    return commit_or_undo(s, has_entered and repair(s, tier, patience))
 
 
 def replace(s: SearchArrays, item: int, other: int, tier: int, patience: int) -> bool:

@@ -29,7 +29,7 @@ from .pod_placement import try_node
 from .preference_moves import count_costly, improve_preferences, perturb
 from .preferences import count_fixed_preferences
 from .repacking import repack_nodes
-from .repair import insert, overfill, relieve, repair, replace
+from .repair import insert, insert_at_cost, overfill, relieve, repair, replace
 from .search_state import (
     ANY_CARDS,
     CHAIN_NUMBER,
@@ -72,6 +72,7 @@ COUNT_COSTLY: Final = 15  # count the items that add much to it
 OVERFILL: Final = 16  # put items in regardless of capacity
 RELIEVE: Final = 17  # reduce the overload of many nodes, for some extra cost
 REPACK: Final = 18  # choose the devices of overloaded nodes again
+INSERT_AT_COST: Final = 19  # put items in, for some extra cost in one tier
 
 # Of every eight ejection chains, this many start from a placed pod on average.
 _RELOCATION_EIGHTHS: Final = 3
@@ -202,6 +203,15 @@ def _insert(s: SearchArrays, items: IntVector, tier: int, patience: int, steps: 
     return len(items)
 
 
+def _insert_at_cost(s: SearchArrays, items: IntVector, tier: int, patience: int, extra_cost: int) -> int:
+    """Insert absent items, each for some extra cost in a tier; return how many entered."""
+    n_placed = 0
+    for item in items:
+        if is_absent(s, item) and insert_at_cost(s, item, tier, patience, extra_cost):
+            n_placed += 1
+    return n_placed
+
+
 def _replace(s: SearchArrays, pairs: IntVector, tier: int, patience: int, steps: int) -> int:
     """Try exchanges for about `steps` steps; return how many gained.
 
@@ -321,7 +331,10 @@ def _repair(s: SearchArrays, patience: int, extra_moves: int) -> int:
 
 
 def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Run a task. `steps` may carry `extra_moves`, `patience` an `extra_cost`, and `tier` a `min_weight`."""
+    """Run a task.
+
+    `steps` or `patience` may carry `extra_moves` or an `extra_cost`, and `tier` a `min_weight`.
+    """
     if task == COUNT_FIXED:
         return _count_fixed_pods(s, items)
     if task == ASSIGN:
@@ -334,6 +347,8 @@ def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: 
         return _fill(s, items, tier)
     if task == INSERT:
         return _insert(s, items, tier, patience, steps)
+    if task == INSERT_AT_COST:
+        return _insert_at_cost(s, items, tier, patience, steps)
     if task == REPLACE:
         return _replace(s, items, tier, patience, steps)
     if task == CHAINS:

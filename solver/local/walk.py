@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
+from itertools import product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -77,6 +78,9 @@ _MIN_STEPS_PER_CANDIDATE: Final = 4
 # While the costs of a hint are matched: the steps for each unit of patience, both for the insertions into a
 # tier that is still worse and for the chains.
 _REGAIN_STEPS_PER_PATIENCE: Final = 8
+# Before that, passes buy back a few items of each higher tier, for these extra costs in the last one.
+_EXTRA_COSTS: Final = (0, 1, 4)
+_MAX_BOUGHT: Final = 30
 # The steps of one call of the task `REPLACE`.
 _REPLACE_STEPS: Final = 4 * _BATCH
 # A call of the kernel is charged these extra steps, and one more for every `_ITEMS_PER_STEP` items.
@@ -99,9 +103,11 @@ _REGAIN_SHARE: Final = 0.7
 _LOWER_TIER_SHARE: Final = 0.5
 # A repair removes all overload or none, so a hint that overloads more nodes than this is *relieved* first.
 _MAX_REPAIRED_NODES: Final = 50
-# A pass of that has these steps for each node, and may raise the cost by this share of the total overload.
-_RELIEF_STEPS_PER_NODE: Final = 2
+# A pass of that may raise the cost by this share of the total overload, and *stalls* if it removes less.
 _RELIEF_RATE: Final = 0.05
+# Each stall doubles the steps for each node, up to a limit. After some, the rest needs a higher tier.
+_MAX_RELIEF_STEPS: Final = 64
+_MAX_RELIEF_STALLS: Final = 12
 # The steps for each pod in successive passes of repacking. They end if a pass leaves more than a share of
 # the overloaded nodes, and more than a few.
 _REPACKING_STEPS: Final = (16, 64, 256, 1_024)
@@ -307,7 +313,8 @@ class Walk:
             return None
         # 3. Put back the lower victims that are evicted but not parked, if they still fit.
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
-        # 4. Search until the first tiers have recovered the losses of step 2.
+        # 4. Recover the losses of step 2: first at the cost of the last tier alone, and then by any search.
+        self._buy_back(placed_by_hint, upper_items, costs_to_match, deadline.fraction(_REGAIN_SHARE))
         self._regain(placed_by_hint, tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE))
         if self._costs()[:tier] > tuple(costs_to_match):
             return None
@@ -335,14 +342,17 @@ class Walk:
         s, tier = self.state, len(costs_to_match)
         self._set_prices(costs_to_match[:-1])
         self._repeat(search.OVERFILL, hinted, tier)
-        n_nodes, extra_cost = int(s.scalars[N_OVERLOADED]), 0
-        steps = _RELIEF_STEPS_PER_NODE * n_nodes
-        while n_nodes and s.cost[tier] < costs_to_match[-1]:
-            n_nodes_before, cost_before = n_nodes, s.cost[tier]
+        n_nodes, extra_cost, n_stalls = int(s.scalars[N_OVERLOADED]), 0, 0
+        while n_nodes and s.cost[tier] < costs_to_match[-1] and n_stalls <= _MAX_RELIEF_STALLS:
+            overload = s.totals[TOTAL_OVERLOAD]
+            # In a longer pass, the penalties grow until pods go to dearer nodes.
+            steps = min(2 << n_stalls, _MAX_RELIEF_STEPS) * n_nodes
             n_nodes = self._run(search.RELIEVE, _NO_ITEMS, tier, extra_cost, steps)
-            if extra_cost and n_nodes >= n_nodes_before and s.cost[tier] <= cost_before:
-                return  # the rest needs a loss in a higher tier
-            extra_cost = n_nodes if deadline.expired else math.ceil(_RELIEF_RATE * s.totals[TOTAL_OVERLOAD])
+            n_stalls += int(s.totals[TOTAL_OVERLOAD] > (1 - _RELIEF_RATE) * overload) * (
+                1 + 3 * deadline.expired
+            )
+            extra_cost = math.ceil(_RELIEF_RATE * s.totals[TOTAL_OVERLOAD]) * (1 + n_stalls)
+            extra_cost = n_nodes if deadline.expired else extra_cost
 
     def _make_valid(self, items: Ints) -> bool:
         """Undo changes of items that break a rule, in the given order; return whether all rules hold.
@@ -380,6 +390,23 @@ class Walk:
             Assignment(np.where(s.movable, s.initial_node, hint.nodes), np.where(s.movable, 0, hint.cards))
         )
         self._park(tier)
+
+    def _buy_back(
+        self, hinted: Ints, others: Ints, costs_to_match: Sequence[int], deadline: Deadline
+    ) -> None:
+        """Place absent items of the higher tiers that are worse, at the cost of the last tier alone.
+
+        The `hinted` ones go first, and then a few of the `others`.
+        """
+        s, tier = self.state, len(costs_to_match)
+        self._set_prices(costs_to_match[:-1])
+        for extra_cost, upper, items in product(_EXTRA_COSTS, range(1, tier), (hinted, others)):
+            if s.cost[upper] <= costs_to_match[upper - 1]:
+                continue
+            absent = np.intersect1d(items[s.node[items] == NONE], self._items.affecting_tier[upper])
+            for item in self._random.permutation(absent)[:_MAX_BOUGHT, None]:
+                if s.cost[upper] > costs_to_match[upper - 1] and not deadline.expired:
+                    self._run(search.INSERT_AT_COST, item, tier, _QUICK_PATIENCE, extra_cost)
 
     def _regain(self, hinted: Ints, costs_to_match: tuple[int, ...], deadline: Deadline) -> None:
         """Place the `hinted` items that are absent, or others, until the first tiers have the given costs.
