@@ -11,7 +11,7 @@ describes the arrays `m` and their columns.
 
 from __future__ import annotations
 
-from .master import coprime_stride, random_below, variable_price, wrap
+from .master import available_pods, coprime_stride, random_below, variable_price, wrap
 from .master_state import (
     BUNDLED,
     CAPACITY,
@@ -76,6 +76,8 @@ def _append_items(m: MasterArrays, count: int, variable: int, node_type: int) ->
     if m.profit[variable] <= 0:
         return count
     copies = max_copies(m, variable, node_type)
+    if variable < m.n_pending:
+        copies = available_pods(m, variable, node_type, copies)
     if not needs_supporter(m, variable, node_type):
         not_bundled = 0
         return count + 1 if _write_item(m, count, variable, node_type, copies, not_bundled) else count

@@ -35,6 +35,8 @@ _SMALL_BLOCK: Final = 16
 # A sweep visits at most this many runs of consecutive blocks or variables. In a larger program, a fully
 # random order would miss the processor's cache at every step.
 _MAX_RUNS: Final = 8192
+# From this weight on, a dive counts on a column's negative entries, such as an eviction that frees a slot.
+_RELEASING_WEIGHT: Final = 0.4
 
 
 def random_below(m: MasterArrays, count: int) -> int:
@@ -64,6 +66,15 @@ def variable_price(m: MasterArrays, variable: int, node_type: int) -> float:
     return total
 
 
+def available_pods(m: MasterArrays, variable: int, node_type: int, n_pods: int) -> int:
+    """Return how many of some pods of a pending variable the rows still admit on a node type, in a dive."""
+    for term in range(m.terms.start[variable], m.terms.start[variable + 1] if len(m.available) else 0):
+        row = row_of(m, term, node_type)
+        if row >= 0 and m.coefficients[term] * n_pods > m.available[row]:
+            n_pods = int(m.available[row] / m.coefficients[term])
+    return n_pods
+
+
 def price_on_all_types(m: MasterArrays, variable: int) -> None:
     """Store `variable_price` for every node type in `type_cost`, term by term, which can be vectorised."""
     n_types, type_key = len(m.type_cost), len(m.domain) - 1
@@ -83,14 +94,21 @@ def price_on_all_types(m: MasterArrays, variable: int) -> None:
 
 
 def expand_columns(m: MasterArrays) -> None:
-    """Compute the matrix entries of all columns from their patterns, omitting rows that are switched off."""
+    """Compute the matrix entries of all columns from their patterns, omitting rows that are switched off.
+
+    In a dive, patterns lose the pods that are no longer `available`.
+    """
     end = 0
     for column in range(len(m.weight)):
         start = end
         for k in range(m.pattern_start[column], m.pattern_start[column + 1]):
-            variable = m.pattern[k, PATTERN_VARIABLE]
+            variable, node_type = m.pattern[k, PATTERN_VARIABLE], m.column_type[column]
+            if variable < m.n_pending:
+                m.pattern[k, PATTERN_COUNT] = available_pods(
+                    m, variable, node_type, m.pattern[k, PATTERN_COUNT]
+                )
             for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
-                row = row_of(m, term, m.column_type[column])
+                row = row_of(m, term, node_type)
                 if row >= 0 and m.max_dual[row] > 0 and m.pattern[k, PATTERN_COUNT]:
                     if m.row_scratch[row] == 0:
                         m.entry_row[end] = row
@@ -109,8 +127,8 @@ def dual_value(m: MasterArrays, row: int) -> float:
 
 
 def column_cost(m: MasterArrays, column: int) -> float:
-    """Return a column's cost at the current dual values."""
-    total = 0.0
+    """Return a column's cost at the current dual values, less what a dive grants it for its weight."""
+    total = -m.concavity * min(m.weight[column], 1.0)
     for k in range(m.entry_start[column], m.entry_start[column + 1]):
         total += dual_value(m, m.entry_row[k]) * m.entry_value[k]
     return total
@@ -209,13 +227,57 @@ def coprime_stride(m: MasterArrays, count: int) -> int:
             return stride
 
 
+def _advance_empty_rows(m: MasterArrays, sweeps: int) -> int:
+    """Make the sweeps of the rows without an entry at once; return how many others `touched_rows` lists.
+
+    In a dive, most rows are empty.
+    """
+    for k in range(m.entry_start[-1]):
+        m.row_scratch[m.entry_row[k]] = 1.0
+    for variable in m.free_variables:
+        for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
+            m.row_scratch[max(row_of(m, term, m.node_type[variable]), 0)] = 1.0
+    n_rows = 0
+    for row in range(len(m.price)):
+        change = m.unclipped_dual[row] - m.multiplier[row]  # in each sweep
+        if m.row_scratch[row]:
+            m.row_scratch[row] = 0.0
+            m.touched_rows[n_rows] = row
+            n_rows += 1
+        elif change:
+            m.price[row] = min(max(m.multiplier[row] + change * (sweeps + 1) / 2, 0.0), m.max_dual[row])
+            m.multiplier[row] = min(max(m.multiplier[row] + change * sweeps, 0.0), m.max_dual[row])
+            m.unclipped_dual[row] = m.multiplier[row] + change
+    return n_rows
+
+
+def measure_activities(m: MasterArrays) -> None:
+    """Store each row's `activity` and `released` amount. A column releases only if it has much weight."""
+    for row in range(len(m.activity)):
+        m.activity[row] = m.released[row] = 0.0
+    for column in range(len(m.weight)):
+        for k in range(m.entry_start[column], m.entry_start[column + 1]):
+            m.activity[m.entry_row[k]] += m.entry_value[k] * m.weight[column]
+            m.released[m.entry_row[k]] -= min(m.entry_value[k], 0.0) * int(
+                m.weight[column] + 1 - _RELEASING_WEIGHT
+            )
+    for variable in m.free_variables:
+        for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
+            row = row_of(m, term, m.node_type[variable])
+            if row >= 0:
+                m.activity[row] += m.coefficients[term] * m.value[variable]
+                m.released[row] -= min(m.coefficients[term], 0.0) * m.upper[variable]
+
+
 def sweep(m: MasterArrays, sweeps: int) -> None:
     """Visit all blocks and free variables in random order and update the multipliers, `sweeps` times."""
     blocks = len(m.block_start) - 1
     count = blocks + len(m.free_variables)
     length = 1 + count // _MAX_RUNS
     n_runs = (count + length - 1) // length
+    n_rows = _advance_empty_rows(m, sweeps)
     for number in range(sweeps):
+        share = 1 / (number + 1)  # of this sweep in the mean
         run, stride = random_below(m, n_runs), coprime_stride(m, n_runs)
         for _ in range(n_runs):
             run = wrap(run + stride, n_runs)
@@ -224,12 +286,12 @@ def sweep(m: MasterArrays, sweeps: int) -> None:
                     _balance_block(m, position)
                 else:
                     _balance_variable(m, m.free_variables[position - blocks])
-        for row in range(len(m.unclipped_dual)):
+        for row in m.touched_rows[:n_rows]:
             multiplier = dual_value(m, row)
             m.unclipped_dual[row] += multiplier - m.multiplier[row]
             m.multiplier[row] = multiplier
-            m.price[row] = (number * m.price[row] + multiplier) / (number + 1)
-    m.scalars[WORK] += sweeps * (2 * len(m.entry_row) + 10 * count + len(m.unclipped_dual))
+            m.price[row] += (multiplier - m.price[row]) * share
+    m.scalars[WORK] += sweeps * (2 * len(m.entry_row) + 10 * count + n_rows) + len(m.price)
 
 
 def update_block_cost(m: MasterArrays, block: int) -> None:
@@ -263,9 +325,10 @@ def enter_column(m: MasterArrays, new: int) -> None:
     # The search direction takes all weight from the block's columns, and gives it to the new one.
     block = m.new_block[new]
     n_touched = 0
-    block_weight = 0.0
+    block_weight = slope = 0.0
     for column in range(m.block_start[block], m.block_start[block + 1]):
         block_weight += m.weight[column]
+        slope += m.concavity * m.weight[column] * min(m.weight[column], 1.0)
         if m.weight[column] <= 0:
             continue
         for k in range(m.entry_start[column], m.entry_start[column + 1]):
@@ -278,7 +341,7 @@ def enter_column(m: MasterArrays, new: int) -> None:
                 amount = block_weight * m.coefficients[term] * m.new_pattern[k, PATTERN_COUNT]
                 n_touched = _add_to_direction(m, row, amount, n_touched)
     # Go to the minimum along that direction.
-    slope, curvature = 0.0, 1e-12
+    curvature = 1e-12
     for row in m.touched_rows[:n_touched]:
         slope += dual_value(m, row) * m.row_scratch[row]
         curvature += m.penalty[row] * m.row_scratch[row] ** 2

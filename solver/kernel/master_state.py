@@ -149,6 +149,14 @@ class MasterArrays(NamedTuple):
     unclipped_dual: FloatVector  # multiplier + penalty * (activity - limit)
     price: FloatVector  # the dual values that pricing uses
 
+    # The rows in the latest solution, each float[R].
+    activity: FloatVector
+    released: FloatVector  # what the columns' negative entries add to the limit, and what free variables can
+
+    # What a dive adds. With either, the dual values give no bound.
+    available: FloatVector  # float[R], or empty: the most that the pods of one variable on one node may use
+    concavity: float  # a column is cheaper by this much for each unit of its weight, up to 1
+
     # The variables that belong to no block. Besides the auxiliary ones, they count the absent pods in the
     # pattern form, and the evictions in the linear form.
     free_variables: IntVector

@@ -10,7 +10,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from .knapsack import improve_block, price_block
-from .master import add_activities, expand_columns, sweep, update_block_cost, variable_price
+from .master import (
+    add_activities,
+    expand_columns,
+    measure_activities,
+    sweep,
+    update_block_cost,
+    variable_price,
+)
 
 if TYPE_CHECKING:
     from .master_state import MasterArrays
@@ -36,6 +43,7 @@ def run_task(
         add_activities(m)
     elif task == SWEEP:
         sweep(m, amount)
+        measure_activities(m)
     elif task == REDUCED_COSTS:
         for block in range(len(m.block_start) - 1):
             update_block_cost(m, block)

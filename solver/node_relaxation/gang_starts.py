@@ -27,6 +27,10 @@ _NEARLY_WHOLE: Final = 0.8
 _NEGLIGIBLE: Final = 0.05
 # Starts whose fractions differ by less than this are taken in a random order.
 _NOISE: Final = 0.15
+# The chance that a started gang chooses its domain again. Each search draws one of these.
+_RELEASED_SHARES: Final = (0.3, 1.0)
+# The branches that may fail in one search.
+_MAX_FAILURES: Final = 6
 
 
 class GangStarts:
@@ -50,14 +54,17 @@ class GangStarts:
         starts = []
         for total, quorum in pairwise(program.row_labels):
             if total.kind == "starts":
-                classes = gang_of[quorum.subject[0]].leaves[0].classes
+                gang = gang_of[quorum.subject[0]]
+                classes = gang.leaves[0].classes
                 group, size = len(self._members), model.class_size[classes].sum()
                 self._members.append([variable_of[cls] for cls in classes])
                 for variable in owner[rows == total.first]:
                     row = rows[first_term[variable] + 1]  # its row of `quorum`
-                    starts.append((variable, group, quorum.key, row - quorum.first, row, size))
-        table = np.array(starts, dtype=np.int64).reshape(-1, 6).T
-        self.variables, self._group, self._key, self._domain, self._quorum_row, self._size = table
+                    starts.append((variable, group, quorum.key, row - quorum.first, row, size, gang.quorum))
+        table = np.array(starts, dtype=np.int64).reshape(-1, 7).T
+        self.variables, self._group, self._key, self._domain, self._quorum_row, self._size, self._quorum = (
+            table
+        )
         self.finest_key = max(self._key.tolist(), key=lambda key: model.keys.sizes[key], default=0)
 
     def usable_types(self, master: PatternMaster) -> Bools:
@@ -72,42 +79,70 @@ class GangStarts:
         n_members = -np.bincount(rows, amounts, len(self._program.limit))[self._quorum_row]
         return np.asarray(np.ceil(n_members / self._size), dtype=np.int64)
 
+    def keep(self, master: PatternMaster, plan: Columns) -> None:
+        """Fix all starts of a restricted master as in a plan. Members may still move within their domain."""
+        self._restrict(master, self.of_plan(plan), np.zeros(len(self.variables), dtype=np.bool_))
+
     def branch(
         self,
         master: PatternMaster,
         freed: Columns,
         fixed: Columns,
-        solve: Callable[[], bool],
+        solve: Callable[[PatternMaster], bool],
         random: np.random.Generator,
-    ) -> bool:
-        """Fix all starts of a restricted master, the nearly whole ones first; return whether that may gain.
+    ) -> PatternMaster | None:
+        """Search depth first for whole starts of a restricted master; return one with those, if it may gain.
 
-        Gangs with members on the `fixed` nodes stay. `solve` solves the master again, and returns whether it
-        is still cheaper than the plan.
+        Gangs with members on the `fixed` nodes stay. `solve` solves a master again, and returns whether it
+        is feasible and still cheaper than the plan.
         """
         domains = self._program.domain[:, freed.node_type]
         has_free_node = (domains[self._key] == self._domain[:, None]).any(axis=1)
         is_open = has_free_node & (self.of_plan(fixed) == 0) & (master.upper[self.variables] > 0)
-        counts = np.where(is_open, 0, self.of_plan(freed.joined(fixed)))
+        counts = self.of_plan(freed.joined(fixed))
+        is_open &= (counts == 0) | (random.random(len(counts)) < random.choice(_RELEASED_SHARES))
+        counts[is_open] = 0
         n_gangs = self._program.upper[self.variables]  # in each start's group
-        while True:
+        branches, n_failures = [(master, counts, is_open & self._can_hold_quorum(master))], 0
+        while branches and n_failures <= _MAX_FAILURES:
+            master, counts, is_open = branches.pop()
             is_open &= np.bincount(self._group, counts)[self._group] < n_gangs
             self._restrict(master, counts, is_open)
-            if not solve():
-                return False
+            if not solve(master):
+                n_failures += 1
+                continue
             if not is_open.any():
-                return True
+                return master
             values = np.where(is_open, master.free_values[self.variables], 0)
             if values.max() < _NEGLIGIBLE:
-                is_open[:] = False
+                branches.append((master, counts, np.zeros_like(is_open)))
                 continue
             chosen = np.flatnonzero(values >= _NEARLY_WHOLE)
             if not len(chosen):
                 chosen = (values * (1 + _NOISE * random.random(len(values)))).argsort()[-1:]
-            for start in chosen[np.argsort(-values[chosen])]:  # the first ones may use up a group
+            chosen = chosen[np.argsort(-values[chosen])]  # the first ones may use up a group
+            is_open[chosen[-1]] = False
+            branches.append((master.copy(), counts.copy(), is_open.copy()))  # without the least certain one
+            for start in chosen:
                 n_left = n_gangs[start] - counts[self._group == self._group[start]].sum()
                 counts[start] = min(max(round(values[start]), 1), n_left)
                 is_open[start] = False
+            branches.append((master, counts, is_open))
+        return None
+
+    def _can_hold_quorum(self, master: PatternMaster) -> Bools:
+        """Return the starts whose free nodes hold enough members beside the victims that must stay.
+
+        The LP would start half a gang in a domain that holds only half of it.
+        """
+        n_members = np.zeros(len(self.variables))
+        for group in np.unique(self._group):
+            starts = np.flatnonzero(self._group == group)
+            domains = self._program.domain[self._key[starts[0]]]
+            for member in self._members[group]:
+                slots = np.bincount(domains + 1, master.free_slots(member), self._domain.max() + 2)[1:]
+                n_members[starts] += np.minimum(slots[self._domain[starts]], master.upper[member])
+        return np.asarray(n_members >= self._quorum)
 
     def _restrict(self, master: PatternMaster, counts: Ints, is_open: Bools) -> None:
         """Fix the starts that are no longer open, and keep members out of the domains without a start."""

@@ -41,11 +41,15 @@ if TYPE_CHECKING:
 # The nodes that a pool's successive programs free, at least.
 _FREE_NODES: Final = (300, 150, 0, 100_000, 450, 0, 0)
 # The range of the nodes on which gangs choose their domains by branching.
-_BRANCHED_NODES: Final = (40, 110)
+_BRANCHED_NODES: Final = (30, 110)
+# Up to this many nodes of other domains take the pods that those gangs displace.
+_MAX_OTHER_NODES: Final = 100
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
 _FREE_AT_RANDOM: Final = 0.3
 # A node serves mainly gangs if they are this share of the variables that may use it.
 _MIN_GANG_SHARE: Final = 0.15
+# Dives leave those nodes out, unless they are more than this share of all.
+_MAX_SEPARATE_SHARE: Final = 0.5
 # The nodes of rigid pods are freed only in one of this many turns, if the others are at least this share.
 _UNRESTRICTED_TURN: Final = 5
 _MIN_FLEXIBLE_SHARE: Final = 0.4
@@ -62,8 +66,8 @@ _GROWTH: Final = 1.4
 _SHRINKAGE: Final = 0.5
 # The seconds for CP-SAT on one program.
 _SECONDS: Final = 1.0
-# The programs that only dive after CP-SAT has failed, as it does if nodes hold many pods.
-_SKIPS: Final = 2
+# The programs that only dive, for each time that CP-SAT has failed, as it does if nodes hold many pods.
+_SKIPS: Final = 3
 # The iterations of column generation for a cut, and the work on one knapsack.
 _CUT_ITERATIONS: Final = 8
 _CUT_EFFORT: Final = 30_000
@@ -80,7 +84,9 @@ class _Pool:
     types: Bools
     has_gangs: bool = False
     n_exact: dict[int, int] = field(default_factory=dict)  # by tier
-    n_skipped: Counter[int] = field(default_factory=Counter)  # by tier: the next programs without CP-SAT
+    n_skipped: int = 0  # the next programs without CP-SAT
+    nodes_per_second: float = 1e9  # in its last dive
+    n_failures: int = 0  # how often CP-SAT has run out of time without a solution
     turns: Counter[tuple[int, ...]] = field(default_factory=Counter)
 
     def exact_nodes(self, tier: int) -> int:
@@ -132,9 +138,8 @@ class IntegerPrograms:
     def _pools(self) -> list[_Pool]:
         bins, has_gangs = self._program.bins, self._gang_domain >= 0
         has_cards = np.asarray(bins.card_capacity.any(axis=1))
-        masks = {
-            mask.tobytes(): mask for mask in (has_cards, ~has_cards & ~has_gangs, has_cards | ~has_gangs)
-        }
+        is_dived = ~has_gangs | (self.gang_share > _MAX_SEPARATE_SHARE)
+        masks = {mask.tobytes(): mask for mask in (has_cards, ~has_cards & is_dived, has_cards | is_dived)}
         pools = [_Pool(has_gangs, has_gangs=True), *map(_Pool, masks.values())]
         return [pool for pool in pools if pool.types.any()]
 
@@ -150,11 +155,13 @@ class IntegerPrograms:
         costs: Sequence[int],
         plan: Assignment,
         pinned: set[int],
+        seconds: float,
         deadline: Deadline,
     ) -> Assignment | None:
         """Solve the next pool's program; return an assignment that it takes for cheaper than the plan.
 
-        `pinned` has the classes that local search would put back on their nodes.
+        `pinned` has the classes that local search would put back on their nodes. A dive frees no more nodes
+        than the pool's last one would have taken about `seconds` for.
         """
         given = tuple(costs[:-1])
         pool = min(self._pools, key=lambda pool: pool.turns[given])
@@ -167,23 +174,34 @@ class IntegerPrograms:
         if not pool.has_gangs and turn % _UNRESTRICTED_TURN < _UNRESTRICTED_TURN - 1:
             nodes, closed = self._without_pods(nodes, plan, self._rigid_classes | pinned)
         n_exact = min(pool.exact_nodes(master.tier), len(nodes))
-        n_free = n_exact if pool.has_gangs else max(n_exact, _FREE_NODES[turn % len(_FREE_NODES)])
+        n_dived = int(min(_FREE_NODES[turn % len(_FREE_NODES)], seconds * pool.nodes_per_second))
+        n_free = n_exact if pool.has_gangs else max(n_exact, n_dived)
         types = self._program.type_of_node
         units = self._gang_domain[types] if pool.has_gangs else np.arange(len(types))
         is_free = _whole_units(units, nodes, n_free)
-        program = PatternProgram(master, patterns, is_free, costs[-1] - 1, self._minima, self._random, closed)
+        starts = self.starts if self.has_gangs and not pool.has_gangs else None
+        program = PatternProgram(
+            master, patterns, is_free, costs[-1] - 1, self._minima, self._random, closed, starts
+        )
         if pool.has_gangs:
             solution, is_complete = program.solve_directly(min(_SECONDS, deadline.remaining))
         else:
-            seconds = 0.0 if pool.n_skipped[master.tier] > 0 else _SECONDS
-            solution, is_complete = program.solve(self._sizes, n_exact, seconds, deadline)
-            pool.n_skipped[master.tier] = _SKIPS if is_complete is False else pool.n_skipped[master.tier] - 1
+            exact_seconds = 0.0 if pool.n_skipped > 0 else _SECONDS
+            solution, is_complete = program.solve(self._sizes, n_exact, exact_seconds, deadline)
+            pool.n_skipped -= 1
+            pool.nodes_per_second = program.nodes_per_second or pool.nodes_per_second
+        if is_complete is False:
+            pool.n_failures += 1
+            pool.n_skipped = _SKIPS * pool.n_failures
+            pool.turns[given] += pool.n_failures * pool.has_gangs
+        elif pool.has_gangs and solution is not None:
+            pool.n_failures = 0
         if is_complete is not None:
             factor = _GROWTH if is_complete else _SHRINKAGE
             pool.n_exact[master.tier] = max(int(n_exact * factor), _MIN_NODES)
         if is_complete and n_exact == len(nodes):
             pool.turns[given] += _REST_WHEN_SOLVED
-        return None if solution is None else from_patterns(self._model, master, solution, plan)
+        return None if solution is None else from_patterns(self._model, master, solution, plan, is_free)
 
     @cached_property
     def starts(self) -> GangStarts:
@@ -199,17 +217,20 @@ class IntegerPrograms:
         nodes = nodes[self.starts.usable_types(master)[patterns.node_type[nodes]]]
         n_free = int(self._random.integers(*_BRANCHED_NODES))
         is_free = _whole_units(domains[self._program.type_of_node], nodes, n_free)
+        is_free[self._by_waste(master, patterns)[: self._random.integers(_MAX_OTHER_NODES)]] = True
         program = PatternProgram(master, patterns, is_free, costs[-1] - 1, self._minima, self._random)
         if not program.choose_domains(self.starts, deadline):
             return None
         solution, _ = program.solve(self._sizes, _MIN_NODES, 0.0, deadline)
-        return None if solution is None else from_patterns(self._model, master, solution, plan)
+        return None if solution is None else from_patterns(self._model, master, solution, plan, is_free)
 
     @cached_property
     def _rigid_classes(self) -> set[int]:
-        """The pods that the LP would move in ways that no plan can: it splits gangs, and omits some rules."""
-        members = (counter.matching for counter in self._model.gangs.counters)
-        return classes_with_omitted_rules(self._model).union(*members)
+        """The pods that the LP would move in ways that no plan can: it omits some gangs and some rules."""
+        members = {cls for counter in self._model.gangs.counters for cls in counter.matching}
+        labels = self._program.row_labels
+        members.difference_update(*(label.subject for label in labels if label.kind == "members"))
+        return classes_with_omitted_rules(self._model) | members
 
     def _without_pods(self, nodes: Ints, plan: Assignment, classes: set[int]) -> tuple[Ints, list[int]]:
         """Return the nodes that have no pod of some classes, and their variables; unless too few remain."""
@@ -262,7 +283,7 @@ class IntegerPrograms:
             solution, _ = program.solve(
                 self._sizes, self._pools[-1].exact_nodes(master.tier), _SECONDS, deadline
             )
-        return bound, solution and from_patterns(self._model, master, solution, plan), is_complete
+        return bound, solution and from_patterns(self._model, master, solution, plan, is_outside), is_complete
 
     def _find_prices(self, whole: PatternMaster, outside: PatternMaster, deadline: Deadline) -> None:
         """Solve the LP of the nodes that `branch` leaves out, and keep its best dual values."""

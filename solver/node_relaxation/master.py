@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import math
 from abc import ABC, abstractmethod
+from functools import cached_property
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
@@ -211,7 +212,7 @@ class Master(ABC):
         entries = int(np.diff(self._arrays.terms.start)[columns.pattern[:, PATTERN_VARIABLE]].sum())
         self.prices[:] = self._arrays.multiplier
         # A closed row's dual value costs the bound nothing, and the sweeps would raise only a few at a time.
-        tier_prices = (self.prices * tier_program.norms)[: self.tier + 1]
+        tier_prices = self.prices[: self.tier + 1] * tier_program.norms[: self.tier + 1]
         self.prices[tier_program.closed_rows] = _CLOSED_ROW_DUAL * tier_prices.max()
         penalty = self._penalties()
         self._arrays = m = self._arrays._replace(
@@ -236,18 +237,13 @@ class Master(ABC):
 
     def _evaluate(self) -> None:
         """Compute the solution's `objective` and `violation`, from the free variables and the columns."""
-        m, columns, program, tier_program = self._arrays, self.columns, self.program, self.tier_program
-        end, rows = m.entry_start[-1], len(self.row_limits)
-        weights = np.repeat(columns.weight, np.diff(m.entry_start))
-        activity = np.bincount(
-            tier_program.row, program.coefficients * self.free_values[tier_program.term_variable], rows
-        )
-        activity += np.bincount(m.entry_row[:end], m.entry_value[:end] * weights, rows)
+        activity = self._arrays.activity
         self._slack = self.row_limits - activity
-        excess = np.maximum(-self._slack, 0) * self._active
-        excess[self.tier] = 0
-        self.objective = float(activity[self.tier] + program.unavoidable_cost[self.tier])
-        self.violation = dot(excess, self.prices + MIN_VIOLATION_PRICE / tier_program.norms)
+        rows = np.flatnonzero(self._slack < 0)
+        rows = rows[self._active[rows] & (rows != self.tier)]
+        self.objective = float(activity[self.tier] + self.program.unavoidable_cost[self.tier])
+        prices = self.prices[rows] + MIN_VIOLATION_PRICE / self.tier_program.norms[rows]
+        self.violation = dot(-self._slack[rows], prices)
 
     def price(self, effort: int, deadline: Deadline) -> DualBound | None:
         """Add the best column of each block; return the bound, or None if the deadline passed first.
@@ -323,19 +319,25 @@ class Master(ABC):
         pod's cost, which lets a dual value leave zero. Rows with many pods get smaller penalties, because
         their activity varies more.
         """
-        program = self.program
-        norms = self.tier_program.norms  # each row's typical coefficient
-        penalty = self._penalty * (0.5 * norms[self.tier] + self.prices * norms) / norms**2
-        penalty[: self._first_coupling_row] *= _TIER_PENALTY / np.sqrt(
+        program, (at_zero, per_price) = self.program, self._penalty_lines
+        penalty = self._penalty * (at_zero + self.prices * per_price)
+        class_sizes = np.maximum(self.upper[: self._n_pending], 1)  # these shrink in a dive
+        penalty[program.first_class_row : program.first_capacity_row] /= np.sqrt(class_sizes)
+        return penalty
+
+    @cached_property
+    def _penalty_lines(self) -> tuple[FloatVector, FloatVector]:
+        """The parts of `_penalties` that never change: the value at a dual value of 0, and the slope."""
+        program, norms = self.program, self.tier_program.norms  # each row's typical coefficient
+        slope = self._active / norms
+        slope[: self._first_coupling_row] *= _TIER_PENALTY / np.sqrt(
             np.maximum(self.tier_program.variables_by_tier, 1)
         )
-        class_sizes = np.maximum(self.upper[: self._n_pending], 1)
-        nodes_by_type = np.diff(program.nodes_by_type.start)
-        penalty[program.first_class_row : program.first_capacity_row] /= np.sqrt(class_sizes)
         # The capacity rows are ordered by dimension, and then by node type.
-        penalty[program.first_capacity_row :] /= np.tile(nodes_by_type, program.capacity.shape[1])
-        penalty[self.tier] = 0
-        return np.asarray(penalty * self._active)
+        nodes_by_type = np.diff(program.nodes_by_type.start)
+        slope[program.first_capacity_row :] /= np.tile(nodes_by_type, program.capacity.shape[1])
+        slope[self.tier] = 0
+        return slope * 0.5 * norms[self.tier] / norms, slope
 
     def _generate(self, blocks: Ints, effort: int, deadline: Deadline, task: int = tasks.PRICE) -> bool:
         """Price some blocks, and keep the new columns; return whether there was time for all."""

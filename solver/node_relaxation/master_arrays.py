@@ -101,6 +101,10 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         multiplier=np.zeros(n_rows),
         unclipped_dual=np.zeros(n_rows),
         price=np.zeros(n_rows),
+        activity=np.zeros(n_rows),
+        released=np.zeros(n_rows),
+        available=np.zeros(0),
+        concavity=0.0,
         free_variables=_free_variables(tier_program, patterns=patterns),
         value=np.zeros(n_variables),
         # The columns, which `Master.solve_restricted` supplies.

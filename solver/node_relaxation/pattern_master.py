@@ -107,6 +107,10 @@ class PatternMaster(Master):
 
     def solve_restricted(self, sweeps: int = FEW_SWEEPS) -> None:
         """Also raise all dual values if the solution has stalled."""
+        if self._is_diving:
+            available = np.ceil(self.row_limits + self._arrays.released - _USAGE_TOLERANCE).clip(min=0)
+            available[self.tier] = math.inf
+            self._arrays = self._arrays._replace(available=available)
         previous_slack, m = self._slack, self._arrays
         super().solve_restricted(sweeps)
         if not self._is_diving and self._has_stalled(previous_slack):
@@ -162,11 +166,29 @@ class PatternMaster(Master):
         """The tier's cost with the fixed patterns, which `fix` has subtracted from a limit of 0."""
         return float(self.objective - self.row_limits[self.tier])
 
-    def cap_dual_values(self) -> None:
-        """Let a dive exceed any row, at a high price."""
+    def start_dive(self) -> None:
+        """Let the solution exceed any row at a high price, but let no single pattern exceed one."""
         self._is_diving = True
         cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
         np.minimum(self._arrays.max_dual, cap, out=self._arrays.max_dual)
+
+    def set_concavity(self, concavity: float) -> None:
+        """Make a column cheaper by this much per unit of weight, up to 1, so that weights become whole."""
+        self._arrays = self._arrays._replace(concavity=concavity)
+
+    def free_slots(self, variable: int) -> FloatVector:
+        """Return how many pods of a pending variable the free nodes of each type hold, by capacity alone."""
+        m, demand = self._arrays, self.program.demand[variable]
+        slots = (m.capacity[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=self.upper[variable])
+        return np.asarray(slots.clip(min=0) * self.multiplicity * m.allowed[m.region[variable]])
+
+    def stakes(self) -> FloatVector:
+        """Return how much each column's entries are worth at the dual values, whatever their sign."""
+        m, n_columns = self._arrays, len(self.columns.block)
+        rows = m.entry_row[: m.entry_start[-1]]
+        values = self.prices[rows] * m.entry_value[: len(rows)] * (rows != self.tier)
+        columns = np.arange(n_columns).repeat(np.diff(m.entry_start))
+        return np.sqrt(np.bincount(columns, values**2, n_columns), dtype=np.float64)
 
     def usage(self) -> tuple[Lists, Ints]:
         """Return each column's positive entries as (row, amount), and the amount available in each row.

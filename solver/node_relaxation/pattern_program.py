@@ -5,7 +5,8 @@ nodes leave, and offer `slots`. The nodes of gangs get `direct_columns` instead,
 patterns on several nodes at once. The program is a restriction, so it gives no bound.
 
 A *dive*, which fixes the patterns that the LP uses most, generates them. It alone decides on the nodes beyond
-those that CP-SAT can handle.
+those that CP-SAT can handle. The master's method ends in the middle of the optimal solutions, where all
+weights are small. So a dive adds a concave cost, which drives most weights to 0 or 1 at nearly the same cost.
 """
 
 from __future__ import annotations
@@ -15,8 +16,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...runtime.deadline import peek_clock
 from .columns import Columns
 from .direct_columns import DirectColumns
+from .master_arrays import MAX_DUAL
 from .matrix import MatrixBuilder
 from .rounding import spread_over_nodes
 from .slots import SlotColumns
@@ -26,6 +29,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...runtime.deadline import Deadline
+    from ..kernel.tables import FloatVector
     from .gang_starts import GangStarts
     from .pattern_master import PatternMaster
     from .slots import SlotSizes
@@ -36,21 +40,30 @@ _SETTLING_ROUNDS: Final = 4
 _COLLECTING_ROUNDS: Final = 9
 # The rounds after each step of branching on the domains of gangs.
 _BRANCH_ROUNDS: Final = 5
+# A branch with this violation after twice as many is infeasible.
+_BRANCH_VIOLATION: Final = 20.0
 # The work on one knapsack.
 _EFFORT: Final = 5_000
 # A pattern is collected if it has this weight.
 _MIN_WEIGHT: Final = 0.01
 # The starting weight of a freed pattern, which suits the fixed ones, relative to the master's own solution.
 _FREED_WEIGHT: Final = 3
-# A step of a dive fixes the first share of the free nodes, or up to the second if their patterns are whole.
+# A step of a dive fixes this share of the free nodes, and of those with fractional patterns.
 _STEP: Final = 0.2
-_WHOLE_STEP: Final = 0.5
+# The rounds after each step, and the steps at the start that fix nothing.
+_STEP_ROUNDS: Final = 3
+_SHARPENING_STEPS: Final = 3
+# The concavity in the first of those rounds, its factor in each, and its limit; in units of the tier.
+_FIRST_CONCAVITY: Final = 0.2
+_CONCAVITY_GROWTH: Final = 1.2
+_MAX_CONCAVITY: Final = 1.2
 # A weight within this of an integer counts as whole.
 _WHOLE_TOLERANCE: Final = 0.01
 # Patterns whose weights differ by less than this are taken in a random order.
 _WEIGHT_NOISE: Final = 0.05
-# The further rounds before a dive, and after a step that leaves this violation.
+# The further rounds before a dive.
 _DIVE_ROUNDS: Final = 3
+# A violation below this counts as none.
 _DIVE_VIOLATION: Final = 0.1
 
 
@@ -65,7 +78,10 @@ class Choice(NamedTuple):
 
 
 class PatternProgram:
-    """The solutions up to `max_cost` that change only a `plan`'s free patterns. It copies the `master`."""
+    """The solutions up to `max_cost` that change only a `plan`'s free patterns. It copies the `master`.
+
+    The `closed` variables get no further pods. With `kept_starts`, each gang stays in its domain.
+    """
 
     def __init__(
         self,
@@ -76,11 +92,17 @@ class PatternProgram:
         minima: SpreadMinima,
         random: np.random.Generator,
         closed: Sequence[int] = (),
+        kept_starts: GangStarts | None = None,
     ) -> None:
         self._freed, self._fixed = plan.select(np.flatnonzero(is_free)), plan.select(np.flatnonzero(~is_free))
         self._freed.weight[:] = _FREED_WEIGHT * (not is_free.all())
         self.master = master.restricted(self._freed, self._fixed, closed)
+        self._is_open = np.ones(len(master.upper), dtype=np.bool_)  # by variable
+        if kept_starts is not None:
+            kept_starts.keep(self.master, plan)
+            self._is_open[kept_starts.variables] = False
         self._max_cost, self._random = max_cost, random
+        self.nodes_per_second = 0.0  # in its first dive, if that was not given up
         # A dive changes these, but the program keeps the slots of its patterns open.
         self._n_kept, self._limits = len(self._fixed.block), self.master.row_limits.copy()
         self._minima, self._rises = minima, minima.rises(plan)
@@ -104,13 +126,14 @@ class PatternProgram:
     def choose_domains(self, starts: GangStarts, deadline: Deadline) -> bool:
         """Fix the domain of each gang; return whether a cheaper solution may remain."""
 
-        def solve() -> bool:
+        def solve(master: PatternMaster) -> bool:
+            self.master = master
             self._generate(_BRANCH_ROUNDS, deadline)
-            if self.master.violation >= 1:
+            if 1 <= master.violation < MAX_DUAL:
                 self._generate(_BRANCH_ROUNDS, deadline)
-            return self._may_gain and not deadline.expired
+            return self._may_gain and master.violation < _BRANCH_VIOLATION and not deadline.expired
 
-        return starts.branch(self.master, self._freed, self._fixed, solve, self._random)
+        return starts.branch(self.master, self._freed, self._fixed, solve, self._random) is not None
 
     def solve(self, sizes: SlotSizes, max_nodes: int, seconds: float, deadline: Deadline) -> Choice:
         """Dive. Unless that reaches the LP's cost, CP-SAT chooses again for the last `max_nodes`.
@@ -120,18 +143,21 @@ class PatternProgram:
         master = self.master
         self._generate(_SETTLING_ROUNDS, deadline)
         prices = master.prices.copy()
-        if not self._dive(max_nodes, deadline):
+        if not self._dive(max_nodes if seconds else 0, deadline):
             return Choice(None, None)
+        if not seconds:
+            return Choice(self._fixed, None)
+        master.set_concavity(0.0)
         patterns = self._freed.joined(self._generate(_COLLECTING_ROUNDS, deadline))
         if not self._may_gain:
             return Choice(None, None)
         patterns, lp_cost = patterns.select(np.flatnonzero(master.multiplicity[patterns.block])), master.cost
-        dived = self._fixed if self._dive(0, deadline) and master.cost < self._max_cost + 0.5 else None
+        dived = self._fixed if self._dive(0, deadline) else None
         if dived and master.violation < _DIVE_VIOLATION:
             self._max_cost = round(master.cost) - 1
             if self._max_cost < lp_cost + 0.5:
                 return Choice(dived, None)
-        if deadline.expired or not seconds:
+        if deadline.expired:
             return Choice(dived, None)
         matrix = self._new_matrix()
         patterns = patterns.joined(self._fixed.select(np.arange(self._n_kept, len(self._fixed.block))))
@@ -150,7 +176,7 @@ class PatternProgram:
         master, limits = self.master, self._limits.copy()
         limits[master.tier] += self._max_cost - master.program.unavoidable_cost[master.tier]
         matrix = MatrixBuilder(master.tier_program, limits, self._victim_rows)
-        matrix.add_variables_of_no_node()
+        matrix.add_variables_of_no_node(self._is_open)
         return matrix
 
     def _solve(self, matrix: MatrixBuilder, seconds: float, decode: Callable[[Ints], Columns]) -> Choice:
@@ -172,48 +198,81 @@ class PatternProgram:
                 break
         return reduce(Columns.joined, used)
 
-    def _fix_minima(self) -> bool:
-        """Fix the spread minima that are within a pod of the plan's; return whether there are any."""
+    def _fix_minima(self) -> None:
+        """Fix the spread minima: at the plan's if they are within a pod of those, and else at the nearest."""
         master, variables = self.master, self._minima.variables
         steps = master.program.denominator[variables]
         rises = master.free_values[variables] * steps
-        is_fixed = (master.upper[variables] > 0) & (np.abs(rises - self._rises) < 1 - _WHOLE_TOLERANCE)
-        master.fix_variables(variables[is_fixed], (np.maximum(self._rises, 0) / steps)[is_fixed])
-        return bool(is_fixed.any())
+        is_near = np.abs(rises - self._rises) < 1 - _WHOLE_TOLERANCE
+        rises = np.where(is_near, np.maximum(self._rises, 0), rises.round())
+        is_open = master.upper[variables] > 0
+        master.fix_variables(variables[is_open], (rises / steps)[is_open])
+
+    def _sharpen(self, n_rounds: int, concavity: float, deadline: Deadline) -> float:
+        """Run column generation while the concavity grows; return its next value."""
+        for number in range(n_rounds):
+            self.master.set_concavity(concavity)
+            if number:
+                self.master.improve_columns(_EFFORT, self._random, deadline)
+            self.master.solve_restricted()
+            concavity = min(concavity * _CONCAVITY_GROWTH, _MAX_CONCAVITY)
+            if deadline.expired:
+                break
+        return concavity
 
     def _dive(self, n_left: int, deadline: Deadline) -> bool:
-        """Fix the heaviest patterns step by step, until some nodes are left; return whether that may gain."""
+        """Fix patterns step by step, until some nodes are left; return whether that may gain."""
         master = self.master
         if master.multiplicity.sum() <= n_left:
             return True
+        if not self._may_gain:
+            return False
+        start, n_nodes = peek_clock(), int(master.multiplicity.sum())
+        self._fix_minima()
         self._generate(_DIVE_ROUNDS, deadline)
-        if self._fix_minima():
-            self._generate(_SETTLING_ROUNDS, deadline)
-        master.cap_dual_values()
+        master.start_dive()
+        concavity = _FIRST_CONCAVITY
+        for _ in range(_SHARPENING_STEPS):
+            if self._may_gain:
+                concavity = self._sharpen(_STEP_ROUNDS, concavity, deadline)
         while (n_free := int(master.multiplicity.sum())) > n_left and self._may_gain:
-            n_whole = int(np.floor(master.columns.weight + _WHOLE_TOLERANCE).sum())
-            count = max(1 + int(_STEP * n_free), min(n_whole, int(_WHOLE_STEP * n_free)))
-            if deadline.expired or (n_whole >= n_free and master.violation < _DIVE_VIOLATION):
-                count = n_free
-            chosen = _heaviest(master, min(count, n_free - n_left), self._random)
+            chosen = self._next_columns(n_free, deadline)[: n_free - n_left]
             patterns = master.columns.select(chosen)
             self._fixed = self._fixed.joined(patterns)
             np.subtract.at(master.columns.weight, chosen, 1)
             master.fix(patterns)
-            self._generate(2, deadline)
-            if master.violation >= _DIVE_VIOLATION:
-                self._generate(_DIVE_ROUNDS, deadline)
-        return self._may_gain
+            concavity = self._sharpen(_STEP_ROUNDS, concavity, deadline)
+        if self._may_gain and not self.nodes_per_second:
+            self.nodes_per_second = n_nodes / max(peek_clock() - start, 1e-6)
+        return self._may_gain and (n_left > 0 or master.cost < self._max_cost + 0.5)
+
+    def _next_columns(self, n_free: int, deadline: Deadline) -> Ints:
+        """Choose the patterns of a step: the heaviest fractional ones, and the whole ones with most at stake.
+
+        The other whole ones stay free to make up for the rounding, so the last nodes are the easiest.
+        """
+        master, weights = self.master, self.master.columns.weight
+        copies = np.floor(weights + _WHOLE_TOLERANCE).astype(np.int64)
+        n_fractional = n_free - int(copies.sum())
+        if deadline.expired or (n_fractional <= 0 and master.violation < _DIVE_VIOLATION):
+            return _heaviest(master, weights, n_free, self._random)
+        order = np.argsort(-master.stakes(), kind="stable")
+        whole = order.repeat(copies[order])[: int(_STEP * n_free) + (n_fractional <= 0)]
+        if n_fractional <= 0:
+            return whole
+        return np.append(
+            _heaviest(master, weights - copies, 1 + int(_STEP * n_fractional), self._random), whole
+        )
 
 
-def _heaviest(master: PatternMaster, count: int, random: np.random.Generator) -> Ints:
-    """Choose up to `count` columns by weight, with repetition, that fit the master's rows together."""
+def _heaviest(master: PatternMaster, weight: FloatVector, count: int, random: np.random.Generator) -> Ints:
+    """Choose up to `count` columns by a weight, with repetition, that fit the master's rows together."""
     columns = master.columns
-    copies = np.ceil(columns.weight - 1e-6).astype(np.int64) * (master.multiplicity[columns.block] > 0)
+    copies = np.ceil(weight - 1e-6).astype(np.int64) * (master.multiplicity[columns.block] > 0)
     candidates = np.repeat(np.arange(len(copies)), copies)
     # A column of weight 2.4 gives three candidates, with the weights 1, 1 and 0.4.
     first_candidate = (np.cumsum(copies) - copies)[candidates]
-    weights = np.minimum(columns.weight[candidates] - np.arange(len(candidates)) + first_candidate, 1)
+    weights = np.minimum(weight[candidates] - np.arange(len(candidates)) + first_candidate, 1)
     order = candidates[np.argsort(-weights - _WEIGHT_NOISE * random.random(len(weights)))].tolist()
     # For column c, `usage.values[start[c]:start[c + 1]]` has a pair (row, amount) for each row that it uses.
     usage, available = master.usage()

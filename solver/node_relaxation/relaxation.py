@@ -217,7 +217,10 @@ class NodeRelaxation:
                 is_solved or search.iterations >= _MAX_UNSOLVED_ITERATIONS or self._has_converged(search)
             )
             if search.patterns is not None and is_guide:
+                is_first = search.solved is None
                 search.solved, search.first_cost = search.patterns.copy(), search.first_cost or cost
+                if is_first:  # plans can use it at once
+                    return True
             if search.patterns is None and self.has_first_bound(given):
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():

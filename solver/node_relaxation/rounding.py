@@ -8,6 +8,7 @@ node to each *item*, that is, each pending pod and victim. Local search repairs 
 from __future__ import annotations
 
 from collections import defaultdict
+from itertools import chain
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -36,15 +37,20 @@ def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tu
     return np.column_stack((variable_of[classes_of[placed]], nodes[placed])), evictions
 
 
-def from_patterns(model: ArrayModel, master: PatternMaster, columns: Columns, base: Assignment) -> Assignment:
-    """Return the assignment of at most one pattern for each node; see `from_pairs`."""
+def from_patterns(
+    model: ArrayModel, master: PatternMaster, columns: Columns, base: Assignment, is_free: Bools
+) -> Assignment:
+    """Return the assignment of at most one pattern for each node; see `from_pairs`.
+
+    The first patterns are those of the nodes that are not free, in their order, and stay there.
+    """
     program = master.program
     # Give the patterns of each node type to its nodes.
     order = np.argsort(columns.block, kind="stable")
     nodes = np.empty(len(order), dtype=np.int64)
     types = columns.block[order]
     ranks = np.arange(len(types)) - types.searchsorted(types)
-    nodes[order] = program.nodes_by_type.values[program.nodes_by_type.start[types] + ranks]
+    nodes[order] = np.lexsort((is_free, program.type_of_node))[program.nodes_by_type.start[types] + ranks]
     # `pattern` has the pairs (variable, count) of all columns in order, `length[c]` of them for column c.
     variables, n_pods = columns.pattern.T
     pairs = np.column_stack((variables, nodes.repeat(columns.length)))
@@ -90,9 +96,11 @@ def from_pairs(
     first_pod = np.searchsorted(variables, np.arange(n_pending + 1))  # by pending variable
     for variable in np.flatnonzero(is_relevant).tolist():
         classes, targets = program.classes[variable], pod_nodes[first_pod[variable] : first_pod[variable + 1]]
+        items = model.items_of(classes)
         if (key := program.gang_key[variable]) != CLUSTER_KEY:  # gangs that each need one domain
             targets = _whole_gangs(targets, model.keys.domains[key][targets], model.class_size[classes[0]])
-        items = model.items_of(classes)
+        elif len(classes) > 1:
+            items = _matched(items, base.nodes[items].tolist(), targets.tolist())
         nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]  # padded with OUT
         is_decided[items] = True
     # Evict the first pods of each victim class.
@@ -105,6 +113,20 @@ def from_pairs(
     is_evicted = rank_in_class < evictions[victim_class - model.n_pod_classes]
     nodes[victims] = np.where(is_evicted, OUT, model.victim_node[victim_class])
     return Assignment(nodes, _inherited_cards(model, nodes, is_decided, base))
+
+
+def _matched(items: list[int], nodes: list[int], targets: list[int]) -> list[int]:
+    """Order the items of a variable for its `targets`, such that most keep their `nodes`, or stay placed.
+
+    Its classes may differ in what the relaxation omits, such as a gang's quorum or a soft constraint.
+    """
+    on_node: dict[int, list[int]] = defaultdict(list)
+    for item, node in zip(items, nodes, strict=True):
+        on_node[node].append(item)
+    absent = on_node.pop(OUT, [])
+    staying = [on_node[node].pop() if on_node[node] else None for node in targets[: len(items)]]
+    others = chain(*on_node.values(), absent)
+    return [*(next(others) if item is None else item for item in staying), *others]
 
 
 def _inherited_cards(model: ArrayModel, nodes: Ints, is_decided: Bools, base: Assignment) -> Ints:

@@ -204,17 +204,16 @@ def add_gang_domain_rows(builder: RowBuilder) -> None:
     groups = _equivalent_gangs(builder)
     if not groups:
         return
+    keys, n_roles = builder.model.keys, [len(gangs[0].leaves[0].classes) for gangs in groups]
     pool_of_node = builder.node_types({gangs[0].key for gangs in groups})
-    pool_key = builder.model.keys.number(pool_of_node)
-    _, node_of_pool = np.unique(pool_of_node, return_index=True)
-    if sum(len(gangs[0].leaves[0].classes) for gangs in groups) * len(node_of_pool) <= _MAX_ROWS:
+    pool_key = keys.number(pool_of_node) if sum(n_roles) * (pool_of_node.max() + 1) <= _MAX_ROWS else None
+    n_rows = sum((n + 1) * keys.sizes[gangs[0].key] for n, gangs in zip(n_roles, groups, strict=True))
+    if pool_key is not None or n_rows <= _MAX_ROWS:
         for gangs in with_checkpoints(groups):
-            _add_equivalent_gangs(builder, gangs, pool_key, node_of_pool)
+            _add_equivalent_gangs(builder, gangs, pool_key)
 
 
-def _add_equivalent_gangs(
-    builder: RowBuilder, gangs: Sequence[Gang], pool_key: int, node_of_pool: Ints
-) -> None:
+def _add_equivalent_gangs(builder: RowBuilder, gangs: Sequence[Gang], pool_key: int | None) -> None:
     """Add the rows of some equivalent gangs. A variable `started[d]` counts those that start in domain d.
 
     A *role* is the corresponding class of each of the gangs, and a *pool* is a set of interchangeable nodes.
@@ -224,7 +223,8 @@ def _add_equivalent_gangs(
         members:        pods of a role in d <= the role's size · started[d]
         membersOnNode:  pods of a role on a pool of d <= what the pool holds of one gang · started[d]
 
-    The last rows keep a fraction of a gang from taking only the best nodes of its domain.
+    The last rows keep a fraction of a gang from taking only the best nodes of its domain. They are by far
+    the most, and are omitted without a `pool_key`.
     """
     model, gang = builder.model, gangs[0]
     roles = list(zip(*(each.leaves[0].classes for each in gangs), strict=True))
@@ -245,12 +245,14 @@ def _add_equivalent_gangs(
         members_row = builder.add_rows(zeros, gang.key, (role, 1))
         for d, terms in started_terms.items():
             terms.append((members_row + d, CLUSTER_KEY, -int(model.class_size[role[0]])))
-        builder.label("membersOnNode", role, pool_key)
-        pool_row = builder.add_rows([0] * len(node_of_pool), pool_key, (role, 1))
-        max_pods = np.bincount(model.keys.domains[pool_key], _max_pods_by_node(builder, role[0]))
-        for pool in np.flatnonzero(max_pods).tolist():
-            d = domain_of_node[node_of_pool[pool]]
-            started_terms[d].append((pool_row + pool, CLUSTER_KEY, -int(max_pods[pool])))
+        if pool_key is not None:
+            builder.label("membersOnNode", role, pool_key)
+            pool_row = builder.add_rows([0] * model.keys.sizes[pool_key], pool_key, (role, 1))
+            max_pods = np.bincount(model.keys.domains[pool_key], _max_pods_by_node(builder, role[0]))
+            _, node_of_pool = np.unique(model.keys.domains[pool_key], return_index=True)
+            for pool in np.flatnonzero(max_pods).tolist():
+                d = domain_of_node[node_of_pool[pool]]
+                started_terms[d].append((pool_row + pool, CLUSTER_KEY, -int(max_pods[pool])))
         if len(gangs) > 1:  # their pods are counted together, and must be divided among the gangs again
             builder.gang_keys.update(dict.fromkeys(role, gang.key))
     for terms in started_terms.values():

@@ -41,6 +41,8 @@ _LARGEST_FORM: Final = 40_000
 _CUT_TURNS: Final = 3
 # A program ignores its turn's deadline, and may take this share of the search's remaining time.
 _PROGRAM_SHARE: Final = 0.7
+# Its size is chosen so that it takes at most about this many turns.
+_PROGRAM_TURNS: Final = 4
 # So may an iteration of column generation, which gives no bound if it is cut short.
 _ITERATION_SHARE: Final = 0.3
 # The factor on the weight of column generation once its solution can guide plans.
@@ -124,6 +126,10 @@ class ColumnGeneration(RelaxedMethod):
         *given, cost = self._problem.costs(tier)
         return has_time and (not relaxation.has_first_bound(given) or relaxation.lags_behind(given, cost))
 
+    def prepares(self, tier: int) -> bool:
+        """Whether the tier lacks a solution that can guide plans."""
+        return self._urgent and self._master(tier) is None
+
     def weight(self, tier: int) -> float:
         """Return less once the tier has a solution that can guide plans, since only its bound then gains."""
         return self.time_weight * (_SOLVED_WEIGHT if self._master(tier) else 1)
@@ -192,11 +198,11 @@ class Patterns(RelaxedMethod):
         """Adopt solutions until the tier is closed. The turn goes on for as long as they gain."""
         state = self.state
         costs_above = state.costs[:tier]
-        lowest_cost = state.costs[tier]
+        lowest_cost, seconds = state.costs[tier], _PROGRAM_TURNS * deadline.remaining
         while not state.deadline.expired:
             if master := self._master(tier):
                 plan, end = self._problem.assignment(tier), state.deadline.fraction(_PROGRAM_SHARE)
-                self._adopt(tier, self._solve(tier, master, plan, end))
+                self._adopt(tier, self._solve(tier, master, plan, seconds, end))
             costs = state.refresh_costs()  # a solution that the filters reject is no gain
             has_gained = costs[tier] < lowest_cost
             is_open = costs[:tier] == costs_above and state.gaps()[tier] > 0
@@ -216,12 +222,12 @@ class Patterns(RelaxedMethod):
         return object() if self.state.tally(self.name).plans else self
 
     def _solve(
-        self, tier: int, master: PatternMaster, plan: Assignment, deadline: Deadline
+        self, tier: int, master: PatternMaster, plan: Assignment, seconds: float, deadline: Deadline
     ) -> Assignment | None:
         programs, costs = self._relaxation(tier).integer_programs, self._problem.costs(tier)
         pinned = self._problem.pinned_classes()
         with search_lock_released():
-            return programs.improve(master, costs, plan, pinned, deadline)
+            return programs.improve(master, costs, plan, pinned, seconds, deadline)
 
 
 class RackBranching(Patterns):
@@ -237,7 +243,7 @@ class RackBranching(Patterns):
         return programs.has_gangs and bool(master.upper[programs.starts.variables].any())
 
     def _solve(
-        self, tier: int, master: PatternMaster, plan: Assignment, deadline: Deadline
+        self, tier: int, master: PatternMaster, plan: Assignment, seconds: float, deadline: Deadline
     ) -> Assignment | None:
         programs, costs = self._relaxation(tier).integer_programs, self._problem.costs(tier)
         with search_lock_released():
