@@ -12,7 +12,9 @@ the costs of the higher tiers restores it.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from itertools import accumulate
+from math import sqrt
+from operator import mul
 from typing import TYPE_CHECKING, Final
 
 from ..models.lazy_dataclass import dataclass
@@ -23,15 +25,12 @@ if TYPE_CHECKING:
 # A tier is nearly closed if its gap is at most one unit, or this share of its value.
 _NEARLY_CLOSED_GAP: Final = 0.02
 
-# The worth of a gain in an open tier relative to one in the open tier above it, and the same at the end.
-_WORTH_BELOW: Final = 0.4
-_ENDING_WORTH_BELOW: Final = 0.85
-# The factor on the worth of a tier with a wide gap, whose gains are larger and more likely.
-_WIDE_GAP_WORTH: Final = 8
-# The chance of another gain falls with this power of the share of its time for which a tier has gained.
-_STALL_EXPONENT: Final = 2
-# The least share of the work on a tier that outlasts a gain above it.
-_LASTING_SHARE: Final = 0.1
+# A gain in the next open tier is worth half as much as one in a tier with this gap. Below a narrower gap it
+# is worth more, since the plan is more likely to be optimal there.
+_HALVING_GAP: Final = 16
+_MIN_WORTH_BELOW: Final = 0.2
+# A tier's patience, as a share of the part of the time left that its worth entitles it to.
+_PATIENCE_SHARE: Final = 0.22
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
 # factor.
@@ -116,47 +115,45 @@ def success_rate(accounts: Sequence[Account]) -> float:
     return max((gains + 1) / (turns + 1), _MIN_SUCCESS_RATE)
 
 
-@dataclass
-class _TierTime:
-    """The seconds of a tier's turns: all, and those before the `costs` down to it last changed."""
-
-    costs: tuple[int, ...] = ()
-    seconds: float = 0.0
-    seconds_to_last_gain: float = 0.0
-
-
 class Focus:
-    """Ranks the open tiers by the expected worth of one more second of search.
+    """Ranks the open tiers for the next turn.
 
-    Gains become rarer the longer a tier is searched, and a tier that has stalled for long is probably
-    optimal. A gain in one tier takes capacity from those below, so these wait for as long as such a gain is
-    likely.
-
-    `trial_seconds` suffice to try a few methods. If the search `is_ending`, all tiers have nearly the same
-    worth, so that none stays as a gain above has left it.
+    A tier's *stall* is the time of its turns since a cost down to it last changed. The chance of a gain falls
+    quickly with the stall, and depends little on anything else. A gain undoes much of the work on the tiers
+    below. So the tiers are searched from the top, each until its stall exceeds its *patience*, a share of the
+    time left but at least `min_patience`. After that, the stalls grow together, faster in the tiers that
+    are worth more.
     """
 
-    def __init__(self, trial_seconds: float, *, is_ending: bool = False) -> None:
-        self._trial_seconds, self._is_ending = trial_seconds, is_ending
-        self._times: dict[int, _TierTime] = defaultdict(_TierTime)
+    def __init__(self, min_patience: float) -> None:
+        self._min_patience = min_patience
+        self._stalls: dict[int, tuple[tuple[int, ...], float]] = {}  # by tier: the costs, and their seconds
 
-    def record(self, tier: int, seconds: float) -> None:
-        """Record a turn that has tried to lower a tier's cost."""
-        self._times[tier].seconds += seconds
+    def record(self, costs: tuple[int, ...], seconds: float) -> None:
+        """Record a turn without a gain on the last tier of some `costs`."""
+        self._stalls[len(costs) - 1] = costs, self._stall(costs) + seconds
 
-    def order(self, gaps: Mapping[int, int], costs: tuple[int, ...]) -> list[int]:
-        """Return the tiers of some `gaps`, the most promising first."""
-        worth, rates = 1.0, {}
-        for tier, gap in gaps.items():
-            time = self._times[tier]
-            if time.costs != costs[: tier + 1]:
-                time.costs, time.seconds_to_last_gain = costs[: tier + 1], time.seconds
-            seconds = time.seconds + self._trial_seconds
-            chance = ((time.seconds_to_last_gain + self._trial_seconds) / seconds) ** _STALL_EXPONENT
-            rates[tier] = (
-                worth * chance / seconds * (_WIDE_GAP_WORTH if has_wide_gap(costs[tier], gap) else 1)
+    def _stall(self, costs: tuple[int, ...]) -> float:
+        stalled_costs, seconds = self._stalls.get(len(costs) - 1, ((), 0.0))
+        return seconds if stalled_costs == costs else 0.0
+
+    def forget(self, tier: int) -> None:
+        """Give a tier its full patience again, since further methods can now work on it."""
+        self._stalls.pop(tier, None)
+
+    def delays(
+        self, gaps: Mapping[int, int], costs: tuple[int, ...], seconds: float, running: Mapping[int, float]
+    ) -> dict[int, float]:
+        """Return a number for each tier of some `gaps`: 0 within its patience, and else the less, the sooner.
+
+        `seconds` is the time left of all threads together, and `running` that of each tier's running turns.
+        """
+        factors = (max(1 / (1 + sqrt(gap / _HALVING_GAP)), _MIN_WORTH_BELOW) for gap in gaps.values())
+        worths, delays = [*accumulate(factors, mul, initial=1.0)][:-1], {}
+        for position, tier in enumerate(gaps):
+            patience = _PATIENCE_SHARE * seconds * worths[position] / sum(worths[position:])
+            stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)
+            delays[tier] = (
+                0.0 if stall < max(patience, self._min_patience) else stall / sqrt(worths[position])
             )
-            worth *= (
-                _ENDING_WORTH_BELOW if self._is_ending else _WORTH_BELOW * max(1 - chance, _LASTING_SHARE)
-            )
-        return sorted(gaps, key=lambda tier: -rates[tier])
+        return delays

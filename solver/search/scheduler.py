@@ -25,7 +25,7 @@ from ..turns import Account, Focus, success_rate
 from .fair_lock import FairLock
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Iterator, Sequence
+    from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 
     from ..spare_core import Baseline
     from .state import SearchState
@@ -36,11 +36,16 @@ _LONGEST_TURN: Final = 0.35
 _SHORTEST_TURN: Final = 0.3
 # Times in `SearchState.sweep_seconds`: to try a few methods on a tier, the first budget beyond which a turn
 # is long, and what each open tier gets at the end of a search that puts plans first.
-_TRIAL_SWEEPS: Final = 6
+_TRIAL_SWEEPS: Final = 3
 _LONG_SWEEPS: Final = 3
 _ENDING_SWEEPS: Final = 1.5
 # That end takes at most this share of the time limit.
 _ENDING_SHARE: Final = 0.2
+# The time is divided as if no more were left than this multiple of the time so far, plus some sweeps.
+_PLANNING_RATIO: Final = 3
+_PLANNING_SWEEPS: Final = 40
+# In such a search, a better bound counts as a gain only if it closes this share of the gap.
+_NOTABLE_RISE: Final = 0.1
 # Threads beyond this gain little, and each has its own copy of the local search state.
 MAX_THREADS: Final = 16
 
@@ -81,6 +86,10 @@ class Method(ABC):
         """Whether its next turn on a tier goes first, because it is cheap or often ends the search."""
         return False
 
+    def prepares(self, tier: int) -> bool:
+        """Whether other methods wait for its work on a tier, which then goes on even if the tier stalls."""
+        return False
+
     def weight(self, tier: int) -> float:
         """Return its weight on a tier."""
         return self.time_weight
@@ -102,13 +111,16 @@ class Method(ABC):
 class _Turn:
     """One run of a method on a tier, with a budget of `seconds`.
 
-    `given` holds the costs above the tier at the start. `waited` is the time waited for the lock.
+    `given` holds the costs above the tier at the start. It `is_stalling` if its time counts towards the
+    tier's stall (`Focus`). `waited` is the time waited for the lock.
     """
 
     method: Method
     tier: int
     given: tuple[int, ...]
     seconds: float
+    start: float
+    is_stalling: bool
     waited: float = 0.0
     was_unlocked: bool = False
 
@@ -116,14 +128,15 @@ class _Turn:
 class _Bid(NamedTuple):
     """A turn that a method could take. The smallest wins.
 
-    `distance` is the tier's position in the order of the focus, and `rank` the method's in the list.
+    `distance` says whether the tier's time is up, and has its delay (`Focus`). `rank` is the method's place
+    in the list.
     """
 
-    distance: int
+    distance: tuple[bool, float]
+    tier: int
     is_routine: bool
     debt: float
     rank: int
-    tier: int
     seconds: float
 
 
@@ -191,7 +204,6 @@ class _Scheduler:
         self._open_tiers: list[int] = []  # as of the last choice of a turn
         self._exhausted: set[int] = set()  # those on which no method could work then
         self._focus = Focus(_TRIAL_SWEEPS * state.sweep_seconds)
-        self._ending_focus = Focus(state.sweep_seconds, is_ending=True)
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
         self.lock = FairLock()
@@ -262,36 +274,58 @@ class _Scheduler:
         self._exhausted = (set(self._open_tiers) if is_main else self._exhausted) - workable
         tiers = {tier: gaps[tier] for tier in self._open_tiers if tier not in self._exhausted}
         seconds, sweep = self._state.deadline.at - now, self._state.sweep_seconds
-        ending = min(
-            _ENDING_SWEEPS * sweep * (len(tiers) - 1), _ENDING_SHARE * self._state.options.time_limit
-        )
-        until_ending = seconds - ending if self._puts_plans_first else inf
-        if until_ending < sweep / 2:
-            self._focus = self._ending_focus
-        order = self._focus.order(tiers, costs)
-        order += [tier for tier in self._open_tiers if tier not in order]
+        until_due, delays = self._until_due(tiers, seconds), self._delays(tiers, now)
         bids = []
         for rank, tier in pairs:
-            if self._methods[rank] not in self._failed:
-                with self._guarded(self._methods[rank]):
-                    bids.append(self._bid(rank, tier, order.index(tier), is_main=is_main))
+            if (method := self._methods[rank]) not in self._failed:
+                with self._guarded(method):
+                    delay = 0.0 if self._is_awaited(method, tier) else delays.get(tier, inf)
+                    bids.append(self._bid(rank, tier, (until_due[tier] < sweep / 2, delay), is_main=is_main))
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
             return None
-        _, _, _, rank, tier, wanted_seconds = min(self._for_plans(bids, until_ending) or bids)
+        _, tier, is_routine, _, rank, wanted_seconds = min(self._for_plans(bids, until_due) or bids)
         # It gets all of the time, unless something else could use some.
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
-        return _Turn(self._methods[rank], tier, costs[:tier], min(seconds, max(until_ending, sweep)))
+        method, seconds = self._methods[rank], min(seconds, max(until_due[tier], sweep))
+        is_stalling = method.gives_plans or (self._puts_plans_first and is_routine)
+        return _Turn(method, tier, costs[:tier], seconds, now, is_stalling)
 
-    def _for_plans(self, bids: list[_Bid], until_ending: float) -> list[_Bid]:
+    def _is_awaited(self, method: Method, tier: int) -> bool:
+        """Whether a method may take a turn on a stalled tier: to prepare others, or a short first one."""
+        is_short = method.first_budget(tier) <= _LONG_SWEEPS * self._state.sweep_seconds
+        return method.prepares(tier) or (
+            method.gives_plans and is_short and not self._accounts[method, tier].turns
+        )
+
+    def _until_due(self, tiers: Collection[int], seconds: float) -> dict[int, float]:
+        """Return for each open tier how many of the `seconds` left it may use. Those below need the rest."""
+        if not self._puts_plans_first:
+            return dict.fromkeys(self._open_tiers, inf)
+        most = _ENDING_SHARE * self._state.options.time_limit / max(len(tiers), 1)
+        ending = min(_ENDING_SWEEPS * self._state.sweep_seconds, most)
+        return {tier: seconds - ending * sum(k > tier for k in tiers) for tier in self._open_tiers}
+
+    def _delays(self, gaps: dict[int, int], now: float) -> dict[int, float]:
+        """See `Focus.delays`. A long limit is planned in steps, so that the plan is good at any time."""
+        state = self._state
+        running: dict[int, float] = defaultdict(float)
+        for turn in self._running:
+            running[turn.tier] += turn.is_stalling * (now - turn.start)
+        planned = _PLANNING_RATIO * (now - state.start) + _PLANNING_SWEEPS * state.sweep_seconds
+        return self._focus.delays(
+            gaps, state.costs, self.threads * min(state.deadline.at - now, planned), running
+        )
+
+    def _for_plans(self, bids: list[_Bid], until_due: dict[int, float]) -> list[_Bid]:
         """Return the bids that go before the others if the search puts plans first."""
         if not self._puts_plans_first:
             return bids
         sweep = self._state.sweep_seconds
         budget = {bid: self._methods[bid.rank].first_budget(bid.tier) for bid in bids}
-        bids = [bid for bid in bids if budget[bid] <= max(until_ending, sweep)]
-        if self._focus is self._ending_focus:
+        bids = [bid for bid in bids if budget[bid] <= max(until_due[bid.tier], sweep)]
+        if min(until_due.values()) < sweep / 2:
             return [bid for bid in bids if self._methods[bid.rank].gives_plans]
         short = [bid for bid in bids if budget[bid] <= _LONG_SWEEPS * sweep]
         is_long_next = bool(bids) and min(bids).is_routine and min(bids) not in short
@@ -311,8 +345,8 @@ class _Scheduler:
                     if is_free and method.applies(tier):
                         yield rank, tier
 
-    def _bid(self, rank: int, tier: int, distance: int, *, is_main: bool) -> _Bid:
-        """Return a method's bid for a tier that is `distance` places after the focus."""
+    def _bid(self, rank: int, tier: int, distance: tuple[bool, float], *, is_main: bool) -> _Bid:
+        """Return a method's bid for a tier."""
         method = self._methods[rank]
         account, budget = self._accounts[method, tier], method.first_budget(tier)
         # Tiers tend to be alike.
@@ -322,18 +356,20 @@ class _Scheduler:
         n_running = sum(turn.method is method and turn.tier == tier for turn in self._running)
         n_threads = 1 + n_running if method.concurrent else 1 + bool(self._helpers)
         debt = 0 if is_urgent else n_threads * account.debt(budget, weight)
-        return _Bid(distance, not is_urgent, debt, rank, tier, account.budget_multiplier * budget)
+        return _Bid(distance, tier, not is_urgent, debt, rank, account.budget_multiplier * budget)
 
     def _take(self, turn: _Turn) -> None:
         """Run a turn, and record its time and gains."""
         state, method = self._state, turn.method
         account = self._accounts[method, turn.tier]
-        start, costs_before = monotonic(), state.costs[: turn.tier + 1]
-        token = _current.set((self, turn))
+        start, costs_before, gap = monotonic(), state.costs[: turn.tier + 1], state.gaps()[turn.tier]
+        token, has_prepared = _current.set((self, turn)), False
         self._running.append(turn)
         try:
             with state.turn_of(method.name) as tally, self._guarded(method):
+                was_preparing = method.prepares(turn.tier)
                 may_gain_more = _run(method, turn.tier, Deadline.after(turn.seconds))
+                has_prepared = was_preparing and not method.prepares(turn.tier)
                 if not may_gain_more:
                     costs = state.refresh_costs()
                     # If the costs above changed during the turn, its verdict is about another problem.
@@ -346,9 +382,15 @@ class _Scheduler:
         seconds = monotonic() - start - turn.waited
         costs = state.refresh_costs()[: turn.tier + 1] if tally.plans else costs_before
         saving = max(costs_before[-1] - costs[-1], costs < costs_before)
-        account.record(seconds, saving=saving, has_raised_bound=tally.bounds > 0)
-        if method.gives_plans:
-            self._focus.record(turn.tier, seconds)
+        rise = (
+            gap - state.gaps()[turn.tier] - (costs_before[-1] - state.costs[turn.tier]) if tally.bounds else 0
+        )
+        is_notable = rise >= _NOTABLE_RISE * gap if self._puts_plans_first else tally.bounds > 0
+        account.record(seconds, saving=saving, has_raised_bound=is_notable)
+        if has_prepared:
+            self._focus.forget(turn.tier)
+        elif turn.is_stalling and state.costs[: turn.tier + 1] == costs_before:
+            self._focus.record(costs_before, seconds)
 
     @contextmanager
     def released(self, turn: _Turn, *, needs_costs_above: bool) -> Iterator[None]:

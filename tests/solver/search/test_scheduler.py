@@ -213,35 +213,43 @@ def test_the_statistics_count_each_methods_turns_seconds_and_plans():
     }
 
 
-def seconds_until_second_tier(last_gain):
-    """Return when the focus leaves a tier that gains in each second up to `last_gain`."""
-    focus = Focus(trial_seconds=10)
-    for now in range(1_000):
-        if focus.order({0: 1, 1: 1}, (-min(now, last_gain), 0))[0] == 1:
-            return now
-        focus.record(tier=0, seconds=1)
+def patience(gaps, seconds):
+    """Return the stall after which the focus leaves the first tier."""
+    focus = Focus(min_patience=1)
+    for stall in range(1_000):
+        if focus.delays(gaps, (9,) * len(gaps), seconds, {})[0]:
+            return stall
+        focus.record((9,), seconds=1)
     return None
 
 
-def test_the_longer_a_tier_has_gained_the_longer_it_may_stall():
-    stalls = [seconds_until_second_tier(last_gain) - last_gain for last_gain in (0, 10, 30)]
-    assert 0 < stalls[0] < stalls[1] < stalls[2]
+def test_a_tier_may_stall_longer_with_more_time_a_wider_gap_or_fewer_tiers_below():
+    usual = patience({0: 2, 1: 2, 2: 2}, 200)
+    assert patience({0: 2, 1: 2, 2: 2}, 400) > usual > patience({0: 2, 1: 2, 2: 2}, 0) == 1
+    assert patience({0: 50, 1: 2, 2: 2}, 200) > usual
+    assert patience({0: 2, 1: 2}, 200) > usual
 
 
-def test_the_focus_returns_to_a_tier_that_a_gain_above_has_changed():
-    focus = Focus(trial_seconds=1)
-    focus.order(gaps := {1: 1, 2: 1}, (9, 9, 9))
-    focus.record(tier=1, seconds=5)
-    assert focus.order(gaps, (9, 9, 9)) == [2, 1]
-    assert focus.order(gaps, (8, 9, 9)) == [1, 2]
+@pytest.mark.parametrize(
+    "costs, is_delayed", [((9, 9, 9), True), ((9, 9, 8), True), ((9, 8, 9), False), ((8, 9, 9), False)]
+)
+def test_the_focus_returns_to_a_tier_after_a_gain_in_it_or_above(costs, is_delayed):
+    focus = Focus(min_patience=1)
+    focus.record((9, 9), seconds=5)
+    delays = focus.delays({1: 1, 2: 1}, costs, 10, {})
+    assert (delays[1] > delays[2]) == is_delayed
 
 
-@pytest.mark.parametrize("gap, first", [(500, 1), (1, 0)])
-def test_wide_gap_goes_before_a_nearly_closed_tier_that_has_stalled(gap, first):
-    focus, gaps = Focus(trial_seconds=2), {0: 1, 1: gap}
-    focus.order(gaps, (1000, 1000))
-    focus.record(tier=0, seconds=1)
-    assert focus.order(gaps, (1000, 1000))[0] == first
+def test_running_turns_count_towards_a_stall():
+    assert Focus(min_patience=1).delays({0: 1, 1: 1}, (9, 9), 10, {0: 5.0}) == {0: 5.0, 1: 0.0}
+
+
+def test_of_two_equally_stalled_tiers_the_higher_goes_first():
+    focus = Focus(min_patience=1)
+    focus.record((9,), seconds=5)
+    focus.record((9, 9), seconds=5)
+    delays = focus.delays({0: 1, 1: 500}, (9, 9), 10, {})
+    assert 0 < delays[0] < delays[1]
 
 
 def test_a_change_above_a_tier_forgives_its_idle_turns():
