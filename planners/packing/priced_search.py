@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 # The scheduler's weights for column generation, patterns and the integer program. They are lower if pods may
 # move: the model omits the order of moves and their rules, so its solutions often fail the replay.
 _WEIGHTS: Final = 3.0, 2.5, 0.5
-_WEIGHTS_WITH_MOVES: Final = 1.0, 0.2, 0.15
+_WEIGHTS_WITH_MOVES: Final = 1.0, 0.6, 0.15
 
 
 class PricedSearch(RelaxedProblem):
