@@ -10,6 +10,7 @@ from kubestow.outcomes.outcome import Outcome
 from kubestow.runtime.deadline import NEVER, Deadline
 from kubestow.runtime.work import metering
 from kubestow.solver.arrays.decoding import assignment_of
+from kubestow.solver.kernel.search import INSERT_AT_COST
 from kubestow.solver.local.walk import _luby
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.array_search import new_local_search
@@ -69,3 +70,22 @@ def test_hint_that_puts_several_pods_on_a_node_without_their_affinity_is_repaire
         search = new_local_search(build_problem(index), SolveOptions(), NEVER)
         assert search.adopt(assignment_of(search.model, Outcome(placed=placed)), (0,), Deadline.after(0.05))
     assert len(set(search.best.assignment.nodes)) == 1
+
+
+@pytest.mark.parametrize("extra_cost, expected_costs", [(3, (1, 0, 0, 0)), (4, (0, 0, 0, 4))])
+def test_an_insertion_at_the_cost_of_a_low_tier_spares_the_tiers_between(extra_cost, expected_costs):
+    """One victim of priority 5 would make room, and so would four of priority 0."""
+    index = build_cluster(
+        cluster(
+            [node(name, cpu="4") for name in "ab"],
+            pod("middle").req(cpu="4").priority(5).on("a"),
+            [pod(f"low-{k}").req(cpu="1").on("b") for k in range(4)],
+            pod("high").req(cpu="4").priority(9),
+        )
+    )
+    with metering():
+        search = new_local_search(build_problem(index), SolveOptions(), NEVER)
+        with search._walk() as (walk, _):  # noqa: SLF001
+            walk.load(assignment_of(search.model, Outcome()))
+            walk._run(INSERT_AT_COST, np.array([0]), 4, 64, extra_cost)  # noqa: SLF001
+    assert tuple(walk.state.cost[1:5]) == expected_costs

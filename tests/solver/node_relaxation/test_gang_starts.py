@@ -1,5 +1,7 @@
 """Branching on the racks of gangs, in a neighbourhood of a plan."""
 
+from itertools import product
+
 import numpy as np
 import pytest
 from support.generators.variants import without_default_limits
@@ -12,17 +14,20 @@ from kubestow.runtime.work import metering
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.kernel import search as search_kernel
 from kubestow.solver.local.search import LocalSearch
+from kubestow.solver.node_relaxation import topology_rows
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def first_solution(monkeypatch):
+def first_solution(monkeypatch, request):
     """Yield local search with a first solution, the relaxation, and the costs down to the most victims."""
     monkeypatch.syspath_prepend(ks.__path__[0])  # the benchmarks are not installed
     from benchmarks.gate.rounds import edge_cluster
 
+    if max_rows := getattr(request, "param", None):
+        monkeypatch.setattr(topology_rows, "_MAX_ROWS", max_rows)
     model = model_of(without_default_limits(snapshot_of(edge_cluster(1, n_nodes=100))))
     local = LocalSearch(model, ensure_compiled(search_kernel), seed=0)
     relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
@@ -45,6 +50,25 @@ def test_members_of_a_gang_get_one_rack_and_the_plan_needs_fewer_victims(first_s
                 assert len(np.unique(model.keys.domains[gang.key][nodes[nodes >= 0]])) <= 1
             local.adopt(hint, current, Deadline.after(0.3))
     assert local.best.costs[: len(costs)] < costs
+
+
+@pytest.mark.parametrize(
+    "first_solution, kinds",
+    [(None, {"members", "membersOnNode"}), (1_000, {"members"}), (1, set())],
+    indirect=["first_solution"],
+)
+def test_dives_keep_each_gang_in_one_rack_however_few_rows_gangs_have(first_solution, kinds):
+    local, relaxation, costs = first_solution
+    model, master = local.model, relaxation.solved_master(costs[:-1])
+    assert {label.kind for label in relaxation.program.row_labels if "members" in label.kind} == kinds
+    programs, plan = relaxation.integer_programs, local.best.assignment
+    hints = [programs.improve(master, costs, plan, set(), 1, NEVER) for _ in range(3)]
+    assert any(hints)
+    for hint, gang in product(filter(None, hints), (gang for gang in model.gangs.gangs if gang.key)):
+        nodes = hint.nodes[model.items_of(gang.leaves[0].classes)]
+        assert len(np.unique(model.keys.domains[gang.key][nodes[nodes >= 0]])) <= 1
+    arrays = master._arrays  # noqa: SLF001
+    assert (arrays.concavity, len(arrays.available)) == (0, 0)  # either would falsify its bounds
 
 
 def test_branching_leaves_the_shared_master_unchanged(first_solution):

@@ -8,11 +8,12 @@ from support.runners.kernels import ensure_compiled, model_of
 import kubestow as ks
 from kubestow.runtime.deadline import Deadline
 from kubestow.runtime.work import metering
-from kubestow.solver.arrays.model import Assignment
+from kubestow.solver.arrays.model import OUT, Assignment
 from kubestow.solver.kernel import relaxation, search
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation.linear_master import LinearMaster
 from kubestow.solver.node_relaxation.program import build_program
+from kubestow.solver.node_relaxation.rounding import _matched
 
 
 @pytest.mark.parametrize(
@@ -27,6 +28,14 @@ def test_largest_remainders_get_the_last_pods_and_equal_nodes_take_turns(weights
     master = LinearMaster(program, [], relaxation.run_task, 0, plan)
     master.columns.weight[:] = weights
     assert sorted(master.rounded()[:, 1]) == expected_nodes
+
+
+@pytest.mark.parametrize(
+    "targets, expected_items",
+    [([2, 5], [12, 10, 11]), ([2, 7], [12, 10, 11]), ([5], [10, 12, 11]), ([1, 2, 5], [11, 12, 10])],
+)
+def test_pods_of_merged_classes_keep_their_nodes_or_at_least_stay_placed(targets, expected_items):
+    assert _matched([10, 11, 12], [5, OUT, 2], targets) == expected_items
 
 
 def test_one_eviction_relieves_several_overloaded_nodes():

@@ -240,6 +240,23 @@ def test_the_focus_returns_to_a_tier_after_a_gain_in_it_or_above(costs, is_delay
     assert (delays[1] > delays[2]) == is_delayed
 
 
+def test_a_stalled_tier_waits_for_a_method_that_prepares_another():
+    class Preparing(Bounding):
+        def prepares(self, tier):
+            return tier == 0 and self.state.seconds()[self.name] < LIMIT / 3
+
+        def applies(self, tier):
+            return self.prepares(tier)
+
+    class Prepared(Closing):
+        def applies(self, tier):
+            return tier == 0 and self.state.seconds()["bounding"] >= LIMIT / 3
+
+    turns = FakeSearch(1, 500, 500).run(Idle, Preparing, Prepared, puts_plans_first=True).turns
+    names = [name for _, name, _, _ in turns]
+    assert {tier for _, _, tier, _ in turns[: names.index("closing")]} == {0}
+
+
 def test_running_turns_count_towards_a_stall():
     assert Focus(min_patience=1).delays({0: 1, 1: 1}, (9, 9), 10, {0: 5.0}) == {0: 5.0, 1: 0.0}
 
