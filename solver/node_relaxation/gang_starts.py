@@ -81,7 +81,8 @@ class GangStarts:
 
     def keep(self, master: PatternMaster, plan: Columns) -> None:
         """Fix all starts of a restricted master as in a plan. Members may still move within their domain."""
-        self._restrict(master, self.of_plan(plan), np.zeros(len(self.variables), dtype=np.bool_))
+        if len(self.variables):  # there are none if no gang fits any domain
+            self._restrict(master, self.of_plan(plan), np.zeros(len(self.variables), dtype=np.bool_))
 
     def branch(
         self,
