@@ -193,11 +193,14 @@ class NodeRelaxation:
         start: Assignment,
         deadline: Deadline,
         overrun: Deadline | None = None,
+        *,
+        pauses_when_solved: bool = False,
     ) -> bool:
         """Raise a tier's bound towards the `cost` of a plan; return whether more time could raise it.
 
         It also publishes the tier's `capacity_prices`, once the linear form shows that capacity is scarce.
-        The last iteration may go on until `overrun`.
+        The last iteration may go on until `overrun`. If it `pauses_when_solved`, it returns as soon as there
+        is a first `solved_master`.
         """
         search = self._search_of(tuple(given), start)
         while self.bound(given) < cost and not deadline.expired:
@@ -219,7 +222,7 @@ class NodeRelaxation:
             if search.patterns is not None and is_guide:
                 is_first = search.solved is None
                 search.solved, search.first_cost = search.patterns.copy(), search.first_cost or cost
-                if is_first:  # plans can use it at once
+                if is_first and pauses_when_solved:
                     return True
             if search.patterns is None and self.has_first_bound(given):
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])

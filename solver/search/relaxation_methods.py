@@ -148,7 +148,7 @@ class ColumnGeneration(RelaxedMethod):
         # The work is not lost if the costs above change meanwhile: its dual values give a bound for any
         # costs.
         with search_lock_released(needs_costs_above=False):
-            can_improve = relaxation.improve(given, cost, plan, deadline, overrun)
+            can_improve = relaxation.improve(given, cost, plan, deadline, overrun, pauses_when_solved=True)
         bound = relaxation.bound(given)
         self._add_bound(tier, given, bound, Source.NODE_RELAXATION)
         return can_improve and bound < cost
