@@ -29,6 +29,7 @@ _NEARLY_CLOSED_GAP: Final = 0.02
 # is worth more, since the plan is more likely to be optimal there.
 _HALVING_GAP: Final = 16
 _MIN_WORTH_BELOW: Final = 0.2
+_MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
 # A tier's patience, as a share of the part of the time left that its worth entitles it to.
 _PATIENCE_SHARE: Final = 0.22
 
@@ -149,7 +150,8 @@ class Focus:
         `seconds` is the time left of all threads together, and `running` that of each tier's running turns.
         """
         factors = (max(1 / (1 + sqrt(gap / _HALVING_GAP)), _MIN_WORTH_BELOW) for gap in gaps.values())
-        worths, delays = [*accumulate(factors, mul, initial=1.0)][:-1], {}
+        worths = [max(worth, _MIN_WORTH) for worth in accumulate(factors, mul, initial=1.0)][:-1]
+        delays = {}
         for position, tier in enumerate(gaps):
             patience = _PATIENCE_SHARE * seconds * worths[position] / sum(worths[position:])
             stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)

@@ -257,6 +257,11 @@ def test_a_stalled_tier_waits_for_a_method_that_prepares_another():
     assert {tier for _, _, tier, _ in turns[: names.index("closing")]} == {0}
 
 
+def test_the_focus_ranks_hundreds_of_open_tiers():
+    gaps = dict.fromkeys(range(600), 1_000)
+    assert Focus(min_patience=1).delays(gaps, (9,) * 600, 10, {599: 5.0})[599] > 0
+
+
 def test_running_turns_count_towards_a_stall():
     assert Focus(min_patience=1).delays({0: 1, 1: 1}, (9, 9), 10, {0: 5.0}) == {0: 5.0, 1: 0.0}
 
