@@ -108,6 +108,8 @@ _RELIEF_RATE: Final = 0.05
 # Each stall doubles the steps for each node, up to a limit. After some, the rest needs a higher tier.
 _MAX_RELIEF_STEPS: Final = 64
 _MAX_RELIEF_STALLS: Final = 12
+# After the deadline, a stall counts as this many.
+_LATE_STALL_WEIGHT: Final = 4
 # The steps for each pod in successive passes of repacking. They end if a pass leaves more than a share of
 # the overloaded nodes, and more than a few.
 _REPACKING_STEPS: Final = (16, 64, 256, 1_024)
@@ -348,9 +350,8 @@ class Walk:
             # In a longer pass, the penalties grow until pods go to dearer nodes.
             steps = min(2 << n_stalls, _MAX_RELIEF_STEPS) * n_nodes
             n_nodes = self._run(search.RELIEVE, _NO_ITEMS, tier, extra_cost, steps)
-            n_stalls += int(s.totals[TOTAL_OVERLOAD] > (1 - _RELIEF_RATE) * overload) * (
-                1 + 3 * deadline.expired
-            )
+            has_stalled = s.totals[TOTAL_OVERLOAD] > (1 - _RELIEF_RATE) * overload
+            n_stalls += int(has_stalled) * (_LATE_STALL_WEIGHT if deadline.expired else 1)
             extra_cost = math.ceil(_RELIEF_RATE * s.totals[TOTAL_OVERLOAD]) * (1 + n_stalls)
             extra_cost = n_nodes if deadline.expired else extra_cost
 

@@ -91,8 +91,8 @@ class GangStarts:
         fixed: Columns,
         solve: Callable[[PatternMaster], bool],
         random: np.random.Generator,
-    ) -> PatternMaster | None:
-        """Search depth first for whole starts of a restricted master; return one with those, if it may gain.
+    ) -> bool:
+        """Search depth first for whole starts; return whether the master that was solved last has some.
 
         Gangs with members on the `fixed` nodes stay. `solve` solves a master again, and returns whether it
         is feasible and still cheaper than the plan.
@@ -113,7 +113,7 @@ class GangStarts:
                 n_failures += 1
                 continue
             if not is_open.any():
-                return master
+                return True
             values = np.where(is_open, master.free_values[self.variables], 0)
             if values.max() < _NEGLIGIBLE:
                 branches.append((master, counts, np.zeros_like(is_open)))
@@ -129,7 +129,7 @@ class GangStarts:
                 counts[start] = min(max(round(values[start]), 1), n_left)
                 is_open[start] = False
             branches.append((master, counts, is_open))
-        return None
+        return False
 
     def _can_hold_quorum(self, master: PatternMaster) -> Bools:
         """Return the starts whose free nodes hold enough members beside the victims that must stay.

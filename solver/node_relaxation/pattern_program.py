@@ -133,7 +133,7 @@ class PatternProgram:
                 self._generate(_BRANCH_ROUNDS, deadline)
             return self._may_gain and master.violation < _BRANCH_VIOLATION and not deadline.expired
 
-        return starts.branch(self.master, self._freed, self._fixed, solve, self._random) is not None
+        return starts.branch(self.master, self._freed, self._fixed, solve, self._random)
 
     def solve(self, sizes: SlotSizes, max_nodes: int, seconds: float, deadline: Deadline) -> Choice:
         """Dive. Unless that reaches the LP's cost, CP-SAT chooses again for the last `max_nodes`.

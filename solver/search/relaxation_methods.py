@@ -41,10 +41,10 @@ _LARGEST_FORM: Final = 40_000
 _CUT_TURNS: Final = 3
 # A program ignores its turn's deadline, and may take this share of the search's remaining time.
 _PROGRAM_SHARE: Final = 0.7
-# Its size is chosen so that it takes at most about this many turns.
-_PROGRAM_TURNS: Final = 4
 # So may an iteration of column generation, which gives no bound if it is cut short.
 _ITERATION_SHARE: Final = 0.3
+# A program frees only as many nodes as it can handle in about this many turns.
+_PROGRAM_TURNS: Final = 4
 # The factor on the weight of column generation once its solution can guide plans.
 _SOLVED_WEIGHT: Final = 0.2
 # Bounds go first only while the time left exceeds this share of the time spent on them.

@@ -44,7 +44,7 @@ _ENDING_SHARE: Final = 0.2
 # The time is divided as if no more were left than this multiple of the time so far, plus some sweeps.
 _PLANNING_RATIO: Final = 3
 _PLANNING_SWEEPS: Final = 40
-# In such a search, a better bound counts as a gain only if it closes this share of the gap.
+# If plans go first, a better bound counts as a gain only if it closes this share of the gap.
 _NOTABLE_RISE: Final = 0.1
 # Threads beyond this gain little, and each has its own copy of the local search state.
 MAX_THREADS: Final = 16
