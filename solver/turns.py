@@ -31,12 +31,12 @@ _HALVING_GAP: Final = 16
 _MIN_WORTH_BELOW: Final = 0.2
 _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
 # A tier's patience, as a share of the part of the time left that its worth entitles it to.
-_PATIENCE_SHARE: Final = 0.22
+_PATIENCE_SHARE: Final = 0.25
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
 # factor.
 _BOOST: Final = 4
-_MAX_BOOST: Final = 32
+_MAX_BOOST: Final = 128
 
 # How often turns without a gain may halve a pair's weight, and the weight that is left for the tiers below.
 _MAX_HALVINGS: Final = 6
@@ -67,6 +67,8 @@ class Account:
     gain_rate : float
         By how much its last turn has lowered the tier's cost, per second. One turn without a gain only halves
         it.
+    peak_rate : float
+        The highest `gain_rate`. It halves whenever the costs above change.
     finished_at_costs : tuple of int or None
         The costs, down to that tier, at which the method reported that it can gain no more.
     """
@@ -78,19 +80,21 @@ class Account:
     turns: int = 0
     gains: int = 0
     gain_rate: float = 0.0
+    peak_rate: float = 0.0
     finished_at_costs: tuple[int, ...] | None = None
 
     def reset_if_costs_changed(self, costs_above: tuple[int, ...]) -> None:
         """Record the costs of the tiers above.
 
-        If they have changed, the method faces a new, but similar, problem. It regains its full weight, half
-        of its time so far is forgotten, and its budget is halved, though not below the first.
+        If they have changed, the method faces a new, but similar, problem. It regains its full weight and
+        its peak rate, half of its time so far is forgotten, and its budget is halved, though not below the
+        first.
         """
         if costs_above != self.costs_above:
             self.costs_above = costs_above
             self.spent /= 2
             self.budget_multiplier = max(self.budget_multiplier / 2, 1)
-            self.weight_halvings, self.gain_rate = 0, 0.0
+            self.weight_halvings, self.gain_rate, self.peak_rate = 0, self.peak_rate, self.peak_rate / 2
 
     def debt(self, first_budget: float, weight: float) -> float:
         """Return the time per weight after one more turn. The pair with the least gets the next turn."""
@@ -106,6 +110,7 @@ class Account:
         self.gains += has_gained
         is_first_failure = not (saving or self.weight_halvings)
         self.gain_rate = self.gain_rate / 2 if is_first_failure else saving / max(seconds, 1e-6)
+        self.peak_rate = max(self.peak_rate, self.gain_rate)
         self.budget_multiplier *= 1 if self.gain_rate else 2
         self.weight_halvings = 0 if has_gained else min(self.weight_halvings + 1, _MAX_HALVINGS)
 

@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING, Final
 from ...solver.kernel import relaxation as relaxation_kernel
 from ...solver.kernel.compiler import load_kernel
 from ...solver.node_relaxation.relaxation import NodeRelaxation
-from ...solver.search.relaxation_methods import ColumnGeneration, IntegerProgram, Patterns
+from ...solver.search.draft_methods import Patterns
+from ...solver.search.relaxation_methods import ColumnGeneration, IntegerProgram
 from ...solver.search.relaxed_problem import RelaxedProblem
 
 if TYPE_CHECKING:

@@ -40,6 +40,11 @@ class Assignment(NamedTuple):
     nodes: Ints
     cards: Ints
 
+    def applied_to(self, other: Assignment, start: Assignment) -> Assignment:
+        """Return another assignment, with the changes that led from a `start` to this one."""
+        has_changed = (self.nodes != start.nodes) | (self.cards != start.cards)
+        return Assignment(*(np.where(has_changed, new, old) for new, old in zip(self, other, strict=True)))
+
 
 class DomainLimit(NamedTuple):
     """In each domain, `Σ amount · placed - Σ amount · evicted <= free`."""

@@ -31,15 +31,28 @@ class IntegerMatrix(NamedTuple):
     column: Ints
     value: Ints
 
+    def with_cost(self, cost: Ints, max_cost: int) -> IntegerMatrix:
+        """Return the program with another objective, and a row that limits it."""
+        columns = np.flatnonzero(cost)
+        return IntegerMatrix(
+            self.upper,
+            cost,
+            np.append(self.limit, max_cost),
+            np.append(self.row, np.full(len(columns), len(self.limit))),
+            np.append(self.column, columns),
+            np.append(self.value, cost[columns]),
+        )
+
     def solve(self, seconds: float, seed: int, settings: str = "") -> tuple[cpsat.Result, Ints | None]:
         """Return the result and the best solution, if any. `settings` are further parameters of CP-SAT."""
         model = cp_model.CpModel()
+        variables, constraints = model.proto.variables, model.proto.constraints
         for upper in self.upper.tolist():
-            model.proto.variables.add().domain.extend((0, upper))
+            variables.add().domain.extend((0, upper))
         columns, values = self.column.tolist(), self.value.tolist()
         ranges = pairwise(self.row.searchsorted(np.arange(len(self.limit) + 1)).tolist())
         for (start, end), limit in with_checkpoints(zip(ranges, self.limit.tolist(), strict=True)):
-            linear = model.proto.constraints.add().linear
+            linear = constraints.add().linear
             linear.vars.extend(columns[start:end])
             linear.coeffs.extend(values[start:end])
             linear.domain.extend((cp_model.INT_MIN, limit))

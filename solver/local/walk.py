@@ -284,6 +284,17 @@ class Walk:
         """Repair a nearly valid assignment of the first tiers, and rebuild the others.
 
         `costs_to_match` has one cost for each of those first tiers; a worse result gives None.
+        """
+        if self.repair(hint, costs_to_match, deadline, polishes=True) is None:
+            return None
+        return self._rebuild(len(costs_to_match), hint, deadline.fraction(1 - _TIER_SHARE))
+
+    def repair(
+        self, hint: Assignment, costs_to_match: Sequence[int], deadline: Deadline, *, polishes: bool = False
+    ) -> Solution | None:
+        """Like `adopt`, for the first tiers alone. The other tiers' items stay as in the hint, valid or not.
+
+        If it `polishes`, it seeks lower costs even if they match at once.
 
         Two disjoint sets of movable items take part in the repair. The *upper items* are those whose absence
         can cost in the first tiers. The *lower victims* are the other running pods, which are parked if
@@ -317,10 +328,12 @@ class Walk:
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
         # 4. Recover the losses of step 2: first at the cost of the last tier alone, and then by any search.
         self._buy_back(placed_by_hint, upper_items, costs_to_match, deadline.fraction(_REGAIN_SHARE))
-        self._regain(placed_by_hint, tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE))
+        if polishes or self._costs()[:tier] > tuple(costs_to_match):
+            self._regain(placed_by_hint, tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE))
         if self._costs()[:tier] > tuple(costs_to_match):
             return None
-        return self._rebuild(tier, hint, deadline.fraction(1 - _TIER_SHARE))
+        nodes, cards = (np.where(s.parked, *pair) for pair in zip(hint, (s.node, s.cards), strict=True))
+        return Solution(self._costs()[:tier], Assignment(nodes, cards))
 
     def _repack(self) -> None:
         """Choose the devices of overloaded nodes again, with more effort for as long as that succeeds."""

@@ -1,8 +1,8 @@
 """The node relaxation: a Dantzig-Wolfe decomposition of the array model, for bounds and starting points.
 
 `relaxation` is the entry point (docs/algorithms.md). `program` packs the rows of `row_builder` and
-`topology_rows`, `master` solves them by column generation, and `integer_programs` finds whole solutions.
-The modules share these terms:
+`topology_rows`, `master` solves them by column generation, `plan_changes` uses the solution to improve
+plans, and `integer_programs` branches. The modules share these terms:
 
 - A *node type* is a set of interchangeable nodes.
 - A *variable* counts the placed pods of equivalent classes (a *pending variable*), counts the evictions of a

@@ -29,7 +29,10 @@ class DirectColumns:
         self._variable, self._node_type, upper = self._triples(types, n_pods).T
         patterns = unit_columns(self._variable, self._node_type)
         self._columns = matrix.add_columns(patterns, upper, uses_capacity=True)
-        self._add_requirements(matrix, upper)
+        all_types = np.arange(self._program.n_types)
+        add_requirements(
+            matrix, tier_program, self._columns, self._variable, self._node_type, all_types, upper
+        )
 
     def counts(self, values: Ints) -> Ints:
         """Return a solution's triples (variable, node type, count) that have a positive count."""
@@ -39,7 +42,7 @@ class DirectColumns:
     def _triples(self, is_included: Bools, n_pods: Ints) -> Ints:
         """Return (variable, node type, upper bound) for each column, the placements first."""
         program, upper = self._program, self._tier_program.upper
-        capacity, fixed_counts = self._tier_program.capacity_and_fixed_counts()
+        capacity, fixed_counts = self._tier_program.capacity, self._tier_program.fixed_counts
         fixed_types = np.arange(program.n_types).repeat(np.diff(fixed_counts.start))
         fixed_rules, n_fixed = fixed_counts.values.T
         n_nodes = np.diff(program.nodes_by_type.start)  # by node type
@@ -62,27 +65,35 @@ class DirectColumns:
         triples.append(np.column_stack((victims, program.node_type[victims], upper[victims])))
         return np.concatenate(triples).astype(np.int64)
 
-    def _add_requirements(self, matrix: MatrixBuilder, upper: Ints) -> None:
-        """Add the rows `column <= upper · Σ required columns` on the same node type.
 
-        An eviction requires a new pod that may preempt the victim. A pod with affinity by node requires its
-        *supporter*, the pending pod that satisfies the affinity, unless a running pod does.
-        """
-        program, variable, node_type = self._program, self._variable, self._node_type
-        # For a placement, the pod's priority; for an eviction, the lowest priority that may preempt.
-        priority = self._tier_program.priorities()[variable]
-        supporter, is_placement = program.supporter[variable], variable < program.n_pending
-        running_pods_suffice = program.allowed[program.region_without_supporter[variable], node_type]
-        needs_supporter = (supporter != NONE) & ~running_pods_suffice
-        needing = np.flatnonzero(np.where(is_placement, needs_supporter, priority != NO_PRIORITY))
-        rows = matrix.add_rows(np.zeros(len(needing)))
-        matrix.add_entries(rows, self._columns[needing], 1)
-        # Pair each of those columns with every placement on its node type.
-        start, placements = group_by(node_type[is_placement], np.flatnonzero(is_placement), program.n_types)
-        lengths = np.diff(start)[node_type[needing]]
-        other = placements[concatenated_ranges(start[node_type[needing]], lengths)]
-        own, rows = needing.repeat(lengths), rows.repeat(lengths)
-        helps = np.where(
-            is_placement[own], variable[other] == supporter[own], priority[other] >= priority[own]
-        )
-        matrix.add_entries(rows[helps], self._columns[other[helps]], -upper[own[helps]])
+def add_requirements(
+    matrix: MatrixBuilder,
+    tier_program: TierProgram,
+    columns: Ints,
+    variable: Ints,
+    place: Ints,
+    types: Ints,
+    upper: Ints,
+) -> None:
+    """Add the rows `column <= upper · Σ required columns` in the same *place*, a node or a node type.
+
+    An eviction requires a new pod that may preempt the victim. A pod with affinity by node requires its
+    *supporter*, the pending pod that satisfies the affinity, unless a running pod does. `types` is by place,
+    and the other arrays are by column.
+    """
+    program = tier_program.program
+    # For a placement, the pod's priority; for an eviction, the lowest priority that may preempt.
+    priority = tier_program.priorities[variable]
+    supporter, is_placement = program.supporter[variable], variable < program.n_pending
+    running_pods_suffice = program.allowed[program.region_without_supporter[variable], types[place]]
+    needs_supporter = (supporter != NONE) & ~running_pods_suffice
+    needing = np.flatnonzero(np.where(is_placement, needs_supporter, priority != NO_PRIORITY))
+    rows = matrix.add_rows(np.zeros(len(needing)))
+    matrix.add_entries(rows, columns[needing], 1)
+    # Pair each of those columns with every placement in its place.
+    start, placements = group_by(place[is_placement], np.flatnonzero(is_placement), len(types))
+    lengths = np.diff(start)[place[needing]]
+    other = placements[concatenated_ranges(start[place[needing]], lengths)]
+    own, rows = needing.repeat(lengths), rows.repeat(lengths)
+    helps = np.where(is_placement[own], variable[other] == supporter[own], priority[other] >= priority[own])
+    matrix.add_entries(rows[helps], columns[other[helps]], -upper[own[helps]])

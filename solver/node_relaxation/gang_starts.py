@@ -46,7 +46,6 @@ class GangStarts:
 
     def __init__(self, model: ArrayModel, program: Program) -> None:
         self._program = program
-        variable_of = {cls: variable for variable, classes in enumerate(program.classes) for cls in classes}
         gang_of = {cls: gang for gang in model.gangs.gangs for cls in gang.leaves[0].classes}
         first_term, rows = program.terms.start, program.terms.values[:, 0]
         owner = np.repeat(np.arange(len(program.upper)), np.diff(first_term))
@@ -57,7 +56,7 @@ class GangStarts:
                 gang = gang_of[quorum.subject[0]]
                 classes = gang.leaves[0].classes
                 group, size = len(self._members), model.class_size[classes].sum()
-                self._members.append([variable_of[cls] for cls in classes])
+                self._members.append(program.variable_of_class[classes].tolist())
                 for variable in owner[rows == total.first]:
                     row = rows[first_term[variable] + 1]  # its row of `quorum`
                     starts.append((variable, group, quorum.key, row - quorum.first, row, size, gang.quorum))
@@ -72,6 +71,12 @@ class GangStarts:
         members = np.array([member for group in self._members for member in group], dtype=np.int64)
         regions = np.unique(self._program.region[members[master.upper[members] > 0]])
         return np.asarray(self._program.allowed[regions].any(axis=0))
+
+    def with_other_roles(self, variables: Ints) -> Ints:
+        """Return some pending variables, and all others of their gangs."""
+        chosen = set(variables.tolist())
+        groups = (members for members in self._members if not chosen.isdisjoint(members))
+        return np.array(sorted(chosen.union(*groups)), dtype=np.int64)
 
     def of_plan(self, patterns: Columns) -> Ints:
         """Return how many gangs have members in some patterns."""

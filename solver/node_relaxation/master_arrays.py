@@ -55,7 +55,7 @@ def _free_variables(tier_program: TierProgram, *, patterns: bool) -> Ints:
 def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patterns: bool) -> MasterArrays:
     """Return the arrays of the pattern form or the linear form, without any column."""
     program, upper = tier_program.program, tier_program.upper
-    capacity, fixed_counts = tier_program.capacity_and_fixed_counts()
+    capacity, fixed_counts = tier_program.capacity, tier_program.fixed_counts
     terms, coefficients = tier_program.terms_of(active_rows)
     n_rows, n_variables, n_dimensions = len(program.limit), len(upper), capacity.shape[1]
     n_blocks = program.n_types if patterns else program.n_pending
@@ -91,7 +91,7 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         rule_limit=program.rule_limit,
         rule_key=program.rule_key,
         fixed_counts=fixed_counts,
-        priority=tier_program.priorities(),
+        priority=tier_program.priorities,
         supporter=program.supporter,
         region_without_supporter=program.region_without_supporter,
         **bins._asdict(),

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 # A row with a larger limit is dropped: the limit is no exact float, and in practice means none.
 _MAX_LIMIT: Final = 2**52
+# The rounding error of a limit that was raised by fractional values.
+_TOLERANCE: Final = 1e-6
 
 
 class MatrixBuilder:
@@ -49,12 +51,20 @@ class MatrixBuilder:
         self._entries.append(np.array(np.broadcast_arrays(rows, columns, values), dtype=np.int64))
 
     def add_columns(
-        self, patterns: Columns, upper: Ints, *, uses_capacity: bool = False, denominator: Ints | int = 1
+        self,
+        patterns: Columns,
+        upper: Ints,
+        *,
+        uses_capacity: bool = False,
+        denominator: Ints | int = 1,
+        current: Ints | FloatVector | None = None,
     ) -> Ints:
         """Add a column with the coefficients of each pattern, and return their numbers.
 
-        A column counts in steps of 1 / `denominator`, and must have no cost if that is not 1.
+        A column counts in steps of 1 / `denominator`, and must have no cost if that is not 1. The limits
+        rise by what the columns use at some `current` values.
         """
+        first, n_parts = len(self._upper), len(self._entries)
         program, numbers = self._tier_program.program, self._append(upper, denominator)
         column, row, amount = patterns.entries(program)
         is_used = self._is_active[row] & (uses_capacity | (row < program.first_capacity_row))
@@ -64,7 +74,14 @@ class MatrixBuilder:
             lengths = np.diff(start)[variables]
             row = rows[concatenated_ranges(start[variables], lengths)].astype(np.int64)
             self.add_entries(row, numbers.repeat(patterns.length).repeat(lengths), counts.repeat(lengths))
+        if current is not None:
+            row, column, used = np.hstack(self._entries[n_parts:])
+            self._limits += np.bincount(row, used * current[column - first], len(self._limits))
         return numbers
+
+    def add_indicators(self, count: int) -> Ints:
+        """Add Boolean columns without entries, and return their numbers."""
+        return self._append(np.ones(count, dtype=np.int64), 1)
 
     def add_variables_of_no_node(self, is_included: Bools | int = 1) -> None:
         """Add the auxiliary variables, and those that count absent pods."""
@@ -88,7 +105,8 @@ class MatrixBuilder:
 
     def used_rows(self) -> Bools:
         """Return which of the program's rows have an entry."""
-        return np.isin(np.arange(len(self._is_active)), np.hstack(self._entries)[0])
+        rows = np.hstack(self._entries)[0]
+        return np.bincount(rows, minlength=len(self._limits))[: len(self._is_active)] > 0
 
     def build(self) -> IntegerMatrix:
         """Return the matrix, without the rows that cannot be exceeded. Each has the smallest integers."""
@@ -106,7 +124,7 @@ class MatrixBuilder:
         factor = np.lcm.reduceat(denominator, starts)
         amount = amount[is_kept] * (factor[row] // denominator)
         divisor = np.gcd.reduceat(np.abs(amount), starts)
-        limit = self._limits[rows].astype(np.int64) * factor // divisor
+        limit = np.floor(self._limits[rows] + _TOLERANCE).astype(np.int64) * factor // divisor
         if not cost.any() and self._limits[self._tier_program.tier] < 0:
             limit = np.append(limit, -1)  # the tier's row is empty, and cannot hold
         return IntegerMatrix(self._upper, cost, limit, row, column, amount // divisor[row])

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 from copy import copy
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
@@ -129,13 +130,37 @@ class PatternMaster(Master):
 
     def reduced_costs(self, columns: Columns) -> FloatVector:
         """Return how much more some columns cost than the best known ones of their blocks."""
-        best = np.full(len(self.multiplicity), math.inf)
-        np.minimum.at(best, self.columns.block, self.columns.costs(self.program, self.prices))
-        return np.asarray(columns.costs(self.program, self.prices) - best[columns.block])
+        return np.asarray(columns.costs(self.program, self.prices) - self._column_costs[0][columns.block])
+
+    def saving_prices(self, plan: Columns) -> FloatVector:
+        """Return for each node the least reduced cost of a known pattern that costs less in the tier."""
+        (least, priced, in_tier), blocks = self._column_costs, self.columns.block
+        highest, prices = np.zeros(len(least)), np.full(len(least), math.inf)
+        np.maximum.at(highest, plan.block, self._tier_costs(plan))
+        saves = in_tier < highest[blocks]
+        np.minimum.at(prices, blocks[saves], (priced - least[blocks])[saves])
+        return prices[plan.block]
+
+    def _tier_costs(self, columns: Columns) -> FloatVector:
+        return columns.costs(self.program, (np.arange(len(self.prices)) == self.tier).astype(float))
+
+    @cached_property
+    def _column_costs(self) -> tuple[FloatVector, FloatVector, FloatVector]:
+        """Each block's least cost at the dual values, and each column's cost at them and in the tier.
+
+        Only a copy that no longer changes may ask for them.
+        """
+        least, priced = (
+            np.full(len(self.multiplicity), math.inf),
+            self.columns.costs(self.program, self.prices),
+        )
+        np.minimum.at(least, self.columns.block, priced)
+        return least, priced, self._tier_costs(self.columns)
 
     def copy(self) -> PatternMaster:
         """Return a master that shares only the program with this one, so that another thread can use it."""
         other = copy(self)
+        vars(other).pop("_column_costs", None)
         other.row_limits, other.multiplicity = self.row_limits.copy(), self.multiplicity.copy()
         other.columns = self.columns.select(np.arange(len(self.columns.block)))
         own: dict[str, Any] = {
@@ -145,6 +170,14 @@ class PatternMaster(Master):
         }
         other._arrays = m = self._arrays._replace(**own)  # noqa: SLF001
         other.upper, other.prices, other.free_values = m.upper, m.price, m.value
+        return other
+
+    def priced_copy(self, effort: int, deadline: Deadline) -> PatternMaster:
+        """Return a copy with the same dual values, and the best column of each block for them."""
+        other = self.copy()
+        other.solve_restricted(1)
+        other.prices[:] = other._arrays.multiplier[:] = self.prices  # noqa: SLF001
+        other.price(effort, deadline)
         return other
 
     def restricted(self, freed: Columns, fixed: Columns, closed: Sequence[int]) -> PatternMaster:

@@ -1,8 +1,7 @@
 """Choose new patterns for some nodes of a plan by integer programming. The other nodes keep theirs.
 
 The tiers above are rows, so a solution never exceeds them. The patterns are generated for what the other
-nodes leave, and offer `slots`. The nodes of gangs get `direct_columns` instead, because a gang needs matching
-patterns on several nodes at once. The program is a restriction, so it gives no bound.
+nodes leave, and offer `slots`. The program is a restriction, so it gives no bound.
 
 A *dive*, which fixes the patterns that the LP uses most, generates them. It alone decides on the nodes beyond
 those that CP-SAT can handle. The master's method ends in the middle of the optimal solutions, where all
@@ -12,20 +11,18 @@ weights are small. So a dive adds a concave cost, which drives most weights to 0
 from __future__ import annotations
 
 from functools import reduce
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...runtime.deadline import peek_clock
 from .columns import Columns
-from .direct_columns import DirectColumns
 from .master_arrays import MAX_DUAL
 from .matrix import MatrixBuilder
 from .rounding import spread_over_nodes
 from .slots import SlotColumns
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...runtime.deadline import Deadline
@@ -35,8 +32,10 @@ if TYPE_CHECKING:
     from .slots import SlotSizes
     from .spread_minima import SpreadMinima
 
-# The rounds of column generation before patterns are collected, and those that collect them.
-_SETTLING_ROUNDS: Final = 4
+# The range of the first rounds of column generation, and their product with the free nodes.
+_SETTLING_ROUNDS: Final = (4, 10)
+_SETTLING_WORK: Final = 400
+# The rounds that collect patterns for CP-SAT.
 _COLLECTING_ROUNDS: Final = 9
 # The rounds after each step of branching on the domains of gangs.
 _BRANCH_ROUNDS: Final = 5
@@ -67,16 +66,6 @@ _DIVE_ROUNDS: Final = 3
 _DIVE_VIOLATION: Final = 0.1
 
 
-class Choice(NamedTuple):
-    """A cheaper pattern for each node, if any was found, and whether CP-SAT finished.
-
-    That is None if it did not run, or ran out of time after it had found a solution.
-    """
-
-    patterns: Columns | None
-    is_complete: bool | None
-
-
 class PatternProgram:
     """The solutions up to `max_cost` that change only a `plan`'s free patterns. It copies the `master`.
 
@@ -102,7 +91,6 @@ class PatternProgram:
             kept_starts.keep(self.master, plan)
             self._is_open[kept_starts.variables] = False
         self._max_cost, self._random = max_cost, random
-        self.nodes_per_second = 0.0  # in its first dive, if that was not given up
         # A dive changes these, but the program keeps the slots of its patterns open.
         self._n_kept, self._limits = len(self._fixed.block), self.master.row_limits.copy()
         self._minima, self._rises = minima, minima.rises(plan)
@@ -112,15 +100,6 @@ class PatternProgram:
         self._n_nodes, self._n_pods = (
             self.master.multiplicity.copy(),
             self.master.upper[: master.program.n_pending].copy(),
-        )
-
-    def solve_directly(self, seconds: float) -> Choice:
-        """Solve it without patterns. All nodes of a type must be free, or none."""
-        master, matrix = self.master, self._new_matrix()
-        types = self._n_nodes > 0
-        columns = DirectColumns(matrix, master.tier_program, types, self._n_pods)
-        return self._solve(
-            matrix, seconds, lambda values: patterns_of_counts(master, columns.counts(values), types)
         )
 
     def choose_domains(self, starts: GangStarts, deadline: Deadline) -> bool:
@@ -135,37 +114,41 @@ class PatternProgram:
 
         return starts.branch(self.master, self._freed, self._fixed, solve, self._random)
 
-    def solve(self, sizes: SlotSizes, max_nodes: int, seconds: float, deadline: Deadline) -> Choice:
+    def solve(self, sizes: SlotSizes, max_nodes: int, seconds: float, deadline: Deadline) -> Columns | None:
         """Dive. Unless that reaches the LP's cost, CP-SAT chooses again for the last `max_nodes`.
 
         If it fails in some `seconds`, the dive's result may exceed rows, which local search can often repair.
         """
         master = self.master
-        self._generate(_SETTLING_ROUNDS, deadline)
+        fewest, most = _SETTLING_ROUNDS
+        self._generate(min(max(_SETTLING_WORK // max(len(self._freed.block), 1), fewest), most), deadline)
         prices = master.prices.copy()
         if not self._dive(max_nodes if seconds else 0, deadline):
-            return Choice(None, None)
+            return None
         if not seconds:
-            return Choice(self._fixed, None)
+            return self._fixed
         master.set_concavity(0.0)
         patterns = self._freed.joined(self._generate(_COLLECTING_ROUNDS, deadline))
         if not self._may_gain:
-            return Choice(None, None)
+            return None
         patterns, lp_cost = patterns.select(np.flatnonzero(master.multiplicity[patterns.block])), master.cost
         dived = self._fixed if self._dive(0, deadline) else None
         if dived and master.violation < _DIVE_VIOLATION:
             self._max_cost = round(master.cost) - 1
             if self._max_cost < lp_cost + 0.5:
-                return Choice(dived, None)
+                return dived
         if deadline.expired:
-            return Choice(dived, None)
+            return dived
         matrix = self._new_matrix()
         patterns = patterns.joined(self._fixed.select(np.arange(self._n_kept, len(self._fixed.block))))
         columns = SlotColumns(
             matrix, master.program, prices, sizes, patterns, self._n_nodes, self._n_pods, self._random
         )
-        chosen, is_complete = self._solve(matrix, min(seconds, deadline.remaining), columns.chosen)
-        return Choice(chosen or dived, is_complete)
+        seed = int(self._random.integers(2**31))
+        _, values = matrix.build().solve(min(seconds, deadline.remaining), seed)
+        if values is None:
+            return dived
+        return self._fixed.select(np.arange(self._n_kept)).joined(columns.chosen(values))
 
     @property
     def _may_gain(self) -> bool:
@@ -178,13 +161,6 @@ class PatternProgram:
         matrix = MatrixBuilder(master.tier_program, limits, self._victim_rows)
         matrix.add_variables_of_no_node(self._is_open)
         return matrix
-
-    def _solve(self, matrix: MatrixBuilder, seconds: float, decode: Callable[[Ints], Columns]) -> Choice:
-        result, values = matrix.build().solve(seconds, seed=int(self._random.integers(2**31)))
-        patterns = (
-            None if values is None else self._fixed.select(np.arange(self._n_kept)).joined(decode(values))
-        )
-        return Choice(patterns, (result.optimal or None) if patterns else result.infeasible)
 
     def _generate(self, n_rounds: int, deadline: Deadline) -> Columns:
         """Run column generation, and return the patterns that the LP uses on the way."""
@@ -227,7 +203,6 @@ class PatternProgram:
             return True
         if not self._may_gain:
             return False
-        start, n_nodes = peek_clock(), int(master.multiplicity.sum())
         self._fix_minima()
         self._generate(_DIVE_ROUNDS, deadline)
         master.start_dive()
@@ -242,8 +217,6 @@ class PatternProgram:
             np.subtract.at(master.columns.weight, chosen, 1)
             master.fix(patterns)
             concavity = self._sharpen(_STEP_ROUNDS, concavity, deadline)
-        if self._may_gain and not self.nodes_per_second:
-            self.nodes_per_second = n_nodes / max(peek_clock() - start, 1e-6)
         return self._may_gain and (n_left > 0 or master.cost < self._max_cost + 0.5)
 
     def _next_columns(self, n_free: int, deadline: Deadline) -> Ints:

@@ -69,6 +69,7 @@ class Program:
     gang_key: Ints  # for the pods of several equal gangs, the key of the domain that each gang stays in
 
     # All variables.
+    variable_of_class: Ints  # for each class of pods and of victims
     first_absent: int  # the variable that counts the absent pods of pending variable 0
     upper: Ints  # [J]
     denominator: Ints  # [J]: 1, except for a variable that takes fractions such as 1/3 even in a plan
@@ -202,6 +203,10 @@ class _Packer:
             n_variables - len(pod_and_victim_classes)
         )
         counters = [ceiling.counter for ceiling in builder.node_rules]
+        variable_of_class = np.arange(len(model.class_size)) - model.n_pod_classes + n_pending
+        for variable, classes in enumerate(self._classes):
+            for cls in classes:
+                variable_of_class[cls] = variable
         return Program(
             nodes_by_type=nodes,
             type_of_node=type_of,
@@ -213,6 +218,7 @@ class _Packer:
             classes=self._classes,
             region=builder.mask_of_class[self._first_classes],
             gang_key=np.array([builder.gang_keys.get(c, CLUSTER_KEY) for c in self._first_classes]),
+            variable_of_class=variable_of_class,
             first_absent=first_absent,
             upper=np.array(self._upper, dtype=np.int64),
             denominator=np.array(

@@ -69,7 +69,7 @@ _MIN_RELATIVE_GAIN: Final = 1e-3
 _TOLERANCE: Final = 0.05
 # The share of its value by which a tier's first bound may fall short of the linear form's optimum.
 _FIRST_BOUND: Final = 0.02
-# A master can guide a plan once its distance is below this share of the plan's gap, or after some
+# A master is *solved* once its distance is below this share of the plan's gap, or after some
 # iterations.
 _NEARLY_SOLVED: Final = 0.15
 _MAX_UNSOLVED_ITERATIONS: Final = 12
@@ -103,7 +103,9 @@ class _TierSearch:
     idle: int = 0
     first_cost: int = 0
     estimate: float = -math.inf
-    solved: PatternMaster | None = None  # a copy of the pattern form, once that can guide plans
+    # Copies of the pattern form: with the best dual values so far, and once it is nearly solved.
+    guide: PatternMaster | None = None
+    solved: PatternMaster | None = None
     rounded: Ints | None = None  # the linear form's solution in whole pods, once that is nearly optimal
 
     @property
@@ -194,13 +196,13 @@ class NodeRelaxation:
         deadline: Deadline,
         overrun: Deadline | None = None,
         *,
-        pauses_when_solved: bool = False,
+        serves_plans: bool = False,
     ) -> bool:
         """Raise a tier's bound towards the `cost` of a plan; return whether more time could raise it.
 
         It also publishes the tier's `capacity_prices`, once the linear form shows that capacity is scarce.
-        The last iteration may go on until `overrun`. If it `pauses_when_solved`, it returns as soon as there
-        is a first `solved_master`.
+        The last iteration may go on until `overrun`. If it `serves_plans`, it makes a first `guide` from the
+        linear form, and returns as soon as there is a first `solved_master`.
         """
         search = self._search_of(tuple(given), start)
         while self.bound(given) < cost and not deadline.expired:
@@ -209,21 +211,20 @@ class NodeRelaxation:
                 if search.estimate >= self._unavoidable_cost(given) - 1:  # else zero is the better start
                     search.patterns.take_prices(search.linear)
                 search.iterations = 0
+                if serves_plans:
+                    search.guide = search.patterns.priced_copy(_QUICK_EFFORT, overrun or deadline)
+                    continue
             elif search.patterns is not None and self._has_converged(search):
                 # Even a small violation may hide a bound just above an integer, which is rounded up.
                 is_feasible = search.master.violation < _TOLERANCE**2
                 if is_feasible or search.idle >= _PATIENCE:
                     return False
+            estimate = search.estimate
             self._iterate(search, deadline, overrun or deadline)
-            is_solved = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
-            is_guide = (
-                is_solved or search.iterations >= _MAX_UNSOLVED_ITERATIONS or self._has_converged(search)
-            )
-            if search.patterns is not None and is_guide:
-                is_first = search.solved is None
-                search.solved, search.first_cost = search.patterns.copy(), search.first_cost or cost
-                if is_first and pauses_when_solved:
-                    return True
+            was_solved = search.solved is not None
+            self._publish(search, cost, has_risen=search.estimate > estimate + _MIN_GAIN)
+            if serves_plans and search.solved and not was_solved:
+                return True
             if search.patterns is None and self.has_first_bound(given):
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():
@@ -231,6 +232,17 @@ class NodeRelaxation:
                     if np.count_nonzero(self.program.bins.n_cards == 0) >= _MIN_ROUNDED_TYPES:
                         search.rounded = search.linear.rounded()
         return True
+
+    def _publish(self, search: _TierSearch, cost: int, *, has_risen: bool) -> None:
+        """Copy the pattern form for other threads if it is nearly solved, or its estimate `has_risen`."""
+        if search.patterns is None:
+            return
+        is_near = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
+        if is_near or search.iterations >= _MAX_UNSOLVED_ITERATIONS or self._has_converged(search):
+            search.guide = search.solved = search.patterns.copy()
+            search.first_cost = search.first_cost or cost
+        elif has_risen:
+            search.guide = search.patterns.copy()
 
     def falls_short(self, given: Sequence[int], cost: int) -> bool:
         """Whether the pattern form has a solution so much below a cost that its bound will not reach that."""
@@ -265,6 +277,15 @@ class NodeRelaxation:
             return None
         return from_pairs(self.model, self.program, search.linear.is_relevant, pairs, plan)
 
+    def guide(self, given: Sequence[int]) -> PatternMaster | None:
+        """Like `solved_master`, but it may be far from optimal, or have been solved for other costs above."""
+        if not self.has_started(given) or (master := (search := self._searches[len(given)]).guide) is None:
+            return None
+        if master.given != tuple(given):
+            (master := master.copy()).set_given(given)
+            search.guide = master
+        return master
+
     def solved_master(self, given: Sequence[int]) -> PatternMaster | None:
         """Return a copy of a tier's pattern form that no thread changes, once it is nearly solved."""
         master = search.solved if (search := self._searches.get(len(given))) else None
@@ -293,7 +314,7 @@ class NodeRelaxation:
         search = self._searches[len(given)]
         if search.master.given != given:
             search.master.set_given(given)
-            search = _TierSearch(search.linear, search.patterns)
+            search = _TierSearch(search.linear, search.patterns, guide=search.guide)
             self._searches[len(given)] = search
         return search
 

@@ -28,13 +28,10 @@ if TYPE_CHECKING:
 
 def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tuple[Ints, Ints]:
     """Return a pair (variable, node) for each new pod of an assignment, and its evictions by victim class."""
-    variable_of = np.zeros(model.n_pod_classes, dtype=np.int64)
-    for variable, classes in enumerate(program.classes):
-        variable_of[classes] = variable
     classes_of, nodes = model.item_class, assignment.nodes
     placed = (classes_of < model.n_pod_classes) & (nodes != OUT)
     evictions = np.bincount(classes_of[nodes == OUT], minlength=len(model.class_size))[model.n_pod_classes :]
-    return np.column_stack((variable_of[classes_of[placed]], nodes[placed])), evictions
+    return np.column_stack((program.variable_of_class[classes_of[placed]], nodes[placed])), evictions
 
 
 def from_patterns(
@@ -51,10 +48,13 @@ def from_patterns(
     types = columns.block[order]
     ranks = np.arange(len(types)) - types.searchsorted(types)
     nodes[order] = np.lexsort((is_free, program.type_of_node))[program.nodes_by_type.start[types] + ranks]
-    # `pattern` has the pairs (variable, count) of all columns in order, `length[c]` of them for column c.
-    variables, n_pods = columns.pattern.T
-    pairs = np.column_stack((variables, nodes.repeat(columns.length)))
-    return from_pairs(model, program, master.is_relevant, pairs.repeat(n_pods, axis=0), base)
+    return from_pairs(model, program, master.is_relevant, pairs_of(columns, nodes), base)
+
+
+def pairs_of(patterns: Columns, nodes: Ints) -> Ints:
+    """Return a pair (variable, node) for each pod and eviction of some patterns, given the node of each."""
+    variables, counts = patterns.pattern.T
+    return np.column_stack((variables, nodes.repeat(patterns.length))).repeat(counts, axis=0)
 
 
 def spread_over_nodes(program: Program, counts: Ints) -> Ints:
@@ -88,18 +88,22 @@ def from_pairs(
     """Build an assignment from `rows`, an array with a pair (variable, node) for each new pod and eviction.
 
     The relaxation decides only on the relevant pending variables (`TierProgram`). All other pending pods
-    belong to lower tiers, and keep their nodes in `base`.
+    belong to lower tiers. They keep their nodes in `base`, and so does every other pod that can.
     """
     nodes, n_pending = base.nodes.copy(), len(program.classes)
     is_decided = np.zeros(len(nodes), dtype=np.bool_)
     variables, pod_nodes = rows[np.lexsort((rows[:, 1], rows[:, 0]))].T  # by variable, and then by node
     first_pod = np.searchsorted(variables, np.arange(n_pending + 1))  # by pending variable
-    for variable in np.flatnonzero(is_relevant).tolist():
+    old, n_nodes = counts_of(model, program, base)[0], len(program.type_of_node)
+    codes, position = np.unique(np.vstack((old, rows)) @ (n_nodes, 1), return_inverse=True)
+    surplus = np.bincount(position, np.arange(len(position)) >= len(old)) - np.bincount(position) / 2
+    has_changed = np.isin(np.arange(n_pending), codes[surplus != 0] // n_nodes)
+    for variable in np.flatnonzero(is_relevant & has_changed).tolist():
         classes, targets = program.classes[variable], pod_nodes[first_pod[variable] : first_pod[variable + 1]]
         items = model.items_of(classes)
         if (key := program.gang_key[variable]) != CLUSTER_KEY:  # gangs that each need one domain
             targets = _whole_gangs(targets, model.keys.domains[key][targets], model.class_size[classes[0]])
-        elif len(classes) > 1:
+        else:
             items = _matched(items, base.nodes[items].tolist(), targets.tolist())
         nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]  # padded with OUT
         is_decided[items] = True

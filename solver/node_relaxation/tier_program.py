@@ -14,6 +14,7 @@ row and a topology key. The terms of all variables are stored in one `Lists`, va
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -102,8 +103,9 @@ class TierProgram:
         start = np.concatenate(([0], np.cumsum(selected)))[terms.start]
         return Lists(start, terms.values[selected]), self.program.coefficients[selected]
 
+    @cached_property
     def priorities(self) -> Ints:
-        """Return each pending pod's priority, and the lowest priority that may preempt each victim.
+        """Each pending pod's priority, and the lowest priority that may preempt each victim.
 
         Pricing evicts a victim only beside a new pod that may preempt it. It cannot see two kinds of pods:
         those that this tier leaves out, and those that it places only for another pod's affinity. If one of
@@ -118,23 +120,31 @@ class TierProgram:
         of_victims[of_victims <= max_unseen_priority] = NO_PRIORITY
         return priority
 
-    def capacity_and_fixed_counts(self) -> tuple[FloatMatrix, Lists]:
-        """Return the program's `capacity` and `fixed_counts`, updated for the victims that must stay.
-
-        `fixed_counts` has the running pods that each anti-affinity, port or spread rule counts on a node.
-        """
+    @property
+    def _staying_victims(self) -> tuple[Ints, Ints, Ints]:
+        """The variables of the victims that must stay, with their node types and numbers of pods."""
         program, victims = self.program, self.program.victims.values
         staying = victims[self.upper[victims] == 0]
-        types, n_pods = program.node_type[staying], program.upper[staying]
-        capacity = program.capacity.copy()
-        np.subtract.at(capacity, types, program.demand[staying] * n_pods[:, None])
+        return staying, program.node_type[staying], program.upper[staying]
+
+    @cached_property
+    def capacity(self) -> FloatMatrix:
+        """The program's `capacity`, less the victims that must stay."""
+        (staying, types, n_pods), capacity = self._staying_victims, self.program.capacity.copy()
+        np.subtract.at(capacity, types, self.program.demand[staying] * n_pods[:, None])
+        return capacity
+
+    @cached_property
+    def fixed_counts(self) -> Lists:
+        """The program's `fixed_counts`, with the victims that must stay."""
+        program, (staying, types, n_pods) = self.program, self._staying_victims
         # Each node rule of a staying victim adds an entry (rule, matching pods) to its node type.
         n_rules = np.diff(program.rules.start)[staying]
         rule, matches, _ = program.rules.values[concatenated_ranges(program.rules.start[staying], n_rules)].T
         new_entries = np.column_stack((rule, matches * n_pods.repeat(n_rules)))
         old_types = np.repeat(np.arange(program.n_types), np.diff(program.fixed_counts.start))
         entries = np.vstack((program.fixed_counts.values, new_entries))
-        return capacity, group_by(np.append(old_types, types.repeat(n_rules)), entries, program.n_types)
+        return group_by(np.append(old_types, types.repeat(n_rules)), entries, program.n_types)
 
     def activity_range(self, variables: Bools) -> tuple[Ints, Ints]:
         """Return bounds on what some variables can add to each row other than a capacity."""

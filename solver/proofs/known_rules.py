@@ -95,7 +95,7 @@ def _has_plain_cards(model: ArrayModel) -> bool:
 
 def _needs_preemptor_rule(tier_program: TierProgram, dual_bound: DualBound) -> bool:
     """Whether a pattern could profit from a victim that none of its new pods may preempt."""
-    program, priority = tier_program.program, tier_program.priorities()
+    program, priority = tier_program.program, tier_program.priorities
     victims = np.arange(program.n_pending, program.first_auxiliary)
     victims = victims[(tier_program.upper[victims] > 0) & (priority[victims] != NO_PRIORITY)]
     pods = np.flatnonzero(tier_program.upper[: program.n_pending])

@@ -13,16 +13,18 @@ from ...framework.rules.groups import groups
 from ...models.tiers import FALLBACK
 from ...runtime.deadline import Deadline
 from ..arrays.decoding import assignment_of
-from .relaxation_methods import ColumnGeneration, IntegerProgram, Patterns, RackBranching, Rounding
+from .draft_methods import Patterns, RackBranching
+from .relaxation_methods import ColumnGeneration, IntegerProgram, Rounding
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method, search_lock_released
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable
+    from collections.abc import Hashable, Sequence
 
     from ...outcomes.bound import Source
     from ..arrays.model import Assignment
     from ..local.search import LocalSearch
+    from ..local.walk import Solution
     from ..node_relaxation.relaxation import NodeRelaxation
     from ..spare_core import Baseline
     from .array_search import ArraySearch
@@ -107,6 +109,8 @@ class LocalSearchMethod(Method):
 class RelaxedRound(RelaxedProblem):
     """The array model of a round. Local search repairs the solutions of its relaxation."""
 
+    has_drafts = True
+
     def __init__(self, state: SearchState, arrays: ArraySearch) -> None:
         super().__init__(state)
         self._arrays = arrays
@@ -120,8 +124,8 @@ class RelaxedRound(RelaxedProblem):
         return [
             Rounding(self, share=4.0),
             ColumnGeneration(self, share=3.0, urgent=True),
-            Patterns(self, share=5.0),
-            RackBranching(self, share=5.0),
+            Patterns(self, share=6.0),
+            RackBranching(self, share=3.0),
             IntegerProgram(self, share=integer_share),
         ]
 
@@ -175,3 +179,9 @@ class RelaxedRound(RelaxedProblem):
             improved = local.adopt(hint, best_known, deadline)
         if improved and local.best is not None:
             self.state.record_improvement(local.best.costs[: tier + 1] < best_known)
+
+    def repair(self, hint: Assignment, costs: Sequence[int], deadline: Deadline) -> Solution | None:
+        """Let local search repair the first tiers."""
+        local = self._local
+        with search_lock_released():
+            return local.repair(hint, costs, deadline)

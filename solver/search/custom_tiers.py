@@ -25,7 +25,8 @@ from ..decoder.decoding import apply_and_fill, salvage
 from ..kernel import relaxation as relaxation_kernel
 from ..kernel.compiler import load_kernel
 from ..node_relaxation.relaxation import NodeRelaxation
-from .relaxation_methods import ColumnGeneration, Patterns
+from .draft_methods import Patterns
+from .relaxation_methods import ColumnGeneration
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method
 

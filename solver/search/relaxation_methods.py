@@ -1,9 +1,8 @@
 """The search methods that use the node relaxation, for `solve` and the planners.
 
-`ColumnGeneration` raises bounds. `Rounding`, `Patterns` and `RackBranching` make its fractional solutions
-whole. `IntegerProgram` solves the *integer form*, the same program with integer variables. They reach the
-search through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in
-it.
+`ColumnGeneration` raises bounds. `Rounding` and the `draft_methods` make its fractional solutions whole.
+`IntegerProgram` solves the *integer form*, the same program with integer variables. They reach the search
+through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in it.
 
 As for every `Method`, `run` returns whether another turn on the tier may gain. The methods compute within
 `search_lock_released`, so other threads can change the best plan meanwhile. The relaxation needs a compiled
@@ -21,7 +20,7 @@ from ...runtime.deadline import Deadline
 from .scheduler import Method, search_lock_released
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Sequence
+    from collections.abc import Sequence
 
     from ..arrays.model import Assignment
     from ..node_relaxation.pattern_master import PatternMaster
@@ -33,18 +32,21 @@ _INTEGER_BUDGET: Final = 1.0
 _BUDGET_PER_VARIABLE: Final = 4e-4
 # Variables up to which branching often closes a tier within its first turn.
 _SMALL_FORM: Final = 10_000
+# The seconds of a first trial on a larger form.
+_TRIAL_SECONDS: Final = 1.5
 # The weight of a turn on a larger form.
-_LARGE_WEIGHT: Final = 3.0
+_LARGE_WEIGHT: Final = 1.5
 # Beyond this many, it cannot close a gap in useful time.
 _LARGEST_FORM: Final = 40_000
 # A finished turn gives a cut, with which another may prove more. This many are tried.
 _CUT_TURNS: Final = 3
-# A program ignores its turn's deadline, and may take this share of the search's remaining time.
-_PROGRAM_SHARE: Final = 0.7
-# So may an iteration of column generation, which gives no bound if it is cut short.
+# An iteration of column generation gives no bound if it is cut short, so it may take this share of the
+# search's remaining time.
 _ITERATION_SHARE: Final = 0.3
-# A program frees only as many nodes as it can handle in about this many turns.
-_PROGRAM_TURNS: Final = 4
+# An iteration is quick if it takes at most this many sweeps of local search.
+_QUICK_SWEEPS: Final = 1.5
+# A gap is narrow up to this share of the cost.
+_NARROW_GAP: Final = 0.06
 # The factor on the weight of column generation once its solution can guide plans.
 _SOLVED_WEIGHT: Final = 0.2
 # Bounds go first only while the time left exceeds this share of the time spent on them.
@@ -75,9 +77,24 @@ class RelaxedMethod(Method):
         return relaxation
 
     def _master(self, tier: int) -> PatternMaster | None:
-        """Return the tier's pattern form, once it is solved well enough to guide plans."""
+        """Return the tier's pattern form, once it is nearly solved."""
         relaxation = self._problem.relaxation(tier)
         return None if relaxation is None else relaxation.solved_master(self._problem.costs(tier)[:-1])
+
+    def _guide(self, tier: int) -> PatternMaster | None:
+        """Return the tier's pattern form, once it can guide plans.
+
+        If the gap is narrow, its dual values are good long before it is solved, which may be slow.
+        """
+        if (master := self._master(tier)) or (relaxation := self._problem.relaxation(tier)) is None:
+            return master
+        given = self._problem.costs(tier)[:-1]
+        is_slow = relaxation.iteration_seconds(given) > _QUICK_SWEEPS * self.state.sweep_seconds
+        return relaxation.guide(given) if is_slow and self._is_narrow(tier) else None
+
+    def _is_narrow(self, tier: int) -> bool:
+        """Whether the tier's gap is a small share of its cost."""
+        return self.state.gaps()[tier] <= _NARROW_GAP * self._problem.costs(tier)[-1]
 
     def _adopt(self, tier: int, solution: Assignment | None) -> None:
         """Offer a solution, if there is one."""
@@ -128,11 +145,17 @@ class ColumnGeneration(RelaxedMethod):
 
     def prepares(self, tier: int) -> bool:
         """Whether the tier lacks a solution that can guide plans."""
-        return self._urgent and self._master(tier) is None
+        return self._urgent and self._guide(tier) is None
 
     def weight(self, tier: int) -> float:
         """Return less once the tier has a solution that can guide plans, since only its bound then gains."""
-        return self.time_weight * (_SOLVED_WEIGHT if self._master(tier) else 1)
+        return self.time_weight * (_SOLVED_WEIGHT if self._guide(tier) else 1)
+
+    def first_budget(self, tier: int) -> float:
+        """Return at least the time of an iteration."""
+        relaxation = self._problem.relaxation(tier) if self._guide(tier) else None
+        seconds = relaxation.iteration_seconds(self._problem.costs(tier)[:-1]) if relaxation else 0.0
+        return max(seconds, super().first_budget(tier))
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Generate columns."""
@@ -148,7 +171,7 @@ class ColumnGeneration(RelaxedMethod):
         # The work is not lost if the costs above change meanwhile: its dual values give a bound for any
         # costs.
         with search_lock_released(needs_costs_above=False):
-            can_improve = relaxation.improve(given, cost, plan, deadline, overrun, pauses_when_solved=True)
+            can_improve = relaxation.improve(given, cost, plan, deadline, overrun, serves_plans=True)
         bound = relaxation.bound(given)
         self._add_bound(tier, given, bound, Source.NODE_RELAXATION)
         return can_improve and bound < cost
@@ -189,67 +212,6 @@ class Rounding(RelaxedMethod):
         return False
 
 
-class Patterns(RelaxedMethod):
-    """Choose patterns for some nodes at a time. A program cannot be resumed, so it may overrun."""
-
-    name = "patterns"
-
-    def run(self, tier: int, deadline: Deadline) -> bool:
-        """Adopt solutions until the tier is closed. The turn goes on for as long as they gain."""
-        state = self.state
-        costs_above = state.costs[:tier]
-        lowest_cost, seconds = state.costs[tier], _PROGRAM_TURNS * deadline.remaining
-        while not state.deadline.expired:
-            if master := self._master(tier):
-                plan, end = self._problem.assignment(tier), state.deadline.fraction(_PROGRAM_SHARE)
-                self._adopt(tier, self._solve(tier, master, plan, seconds, end))
-            costs = state.refresh_costs()  # a solution that the filters reject is no gain
-            has_gained = costs[tier] < lowest_cost
-            is_open = costs[:tier] == costs_above and state.gaps()[tier] > 0
-            if not is_open or not self.applies(tier) or (not has_gained and deadline.expired):
-                break
-            lowest_cost = min(lowest_cost, costs[tier])
-        # If nodes hold many small pods, this never gains, and local search needs the time.
-        self.time_weight = self._share / (1 if state.turn.plans or state.tally(self.name).plans else 3)
-        return True
-
-    def applies(self, tier: int) -> bool:
-        """Whether the relaxation has a solution for the tier."""
-        return self._master(tier) is not None
-
-    def exclusion_key(self, tier: int) -> Hashable:
-        """Let several threads work, each on its own copy of the master, once one has gained."""
-        return object() if self.state.tally(self.name).plans else self
-
-    def _solve(
-        self, tier: int, master: PatternMaster, plan: Assignment, seconds: float, deadline: Deadline
-    ) -> Assignment | None:
-        programs, costs = self._relaxation(tier).integer_programs, self._problem.costs(tier)
-        pinned = self._problem.pinned_classes()
-        with search_lock_released():
-            return programs.improve(master, costs, plan, pinned, seconds, deadline)
-
-
-class RackBranching(Patterns):
-    """Choose the domains of gangs, such as racks, together with the patterns of a few of those domains."""
-
-    name = "rack branching"
-
-    def applies(self, tier: int) -> bool:
-        """Whether the relaxation has a solution for the tier, in which gangs choose a domain."""
-        if (master := self._master(tier)) is None:
-            return False
-        programs = self._relaxation(tier).integer_programs
-        return programs.has_gangs and bool(master.upper[programs.starts.variables].any())
-
-    def _solve(
-        self, tier: int, master: PatternMaster, plan: Assignment, seconds: float, deadline: Deadline
-    ) -> Assignment | None:
-        programs, costs = self._relaxation(tier).integer_programs, self._problem.costs(tier)
-        with search_lock_released():
-            return programs.move_gangs(master, costs, plan, deadline)
-
-
 class IntegerProgram(RelaxedMethod):
     """Branch and cut on the integer form. It matters most if pods come in gangs."""
 
@@ -272,17 +234,22 @@ class IntegerProgram(RelaxedMethod):
         return has_time and self._size(tier) <= _LARGEST_FORM
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether it has yet to run on the first open tier, gangs need domains, and the form is small."""
+        """Whether it has yet to run on the first open tier, and gangs need domains."""
         if self._turns[self.state.costs[:tier]] or any(self.state.gaps()[:tier]):
             return False
-        return self._relaxation(tier).integer_programs.has_gangs and self._size(tier) <= _SMALL_FORM
+        return self._relaxation(tier).integer_programs.has_gangs
 
     def weight(self, tier: int) -> float:
         """Return little for a large form, on which branching seldom finds a plan or closes a gap."""
         return self.time_weight if self._size(tier) <= _SMALL_FORM else min(self.time_weight, _LARGE_WEIGHT)
 
     def first_budget(self, tier: int) -> float:
-        """Return enough time for the first LP: a turn does not continue the previous one."""
+        """Return enough time for the first LP: a turn does not continue the previous one.
+
+        A large form first gets a short trial if it is urgent, since presolve may remove most of it.
+        """
+        if self._size(tier) > _SMALL_FORM and self.is_urgent(tier):
+            return _TRIAL_SECONDS
         return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * min(self._size(tier), _LARGEST_FORM)
 
     def run(self, tier: int, deadline: Deadline) -> bool:

@@ -10,9 +10,12 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ...outcomes.bound import Source
     from ...runtime.deadline import Deadline
     from ..arrays.model import Assignment
+    from ..local.walk import Solution
     from ..node_relaxation.relaxation import NodeRelaxation
     from .state import SearchState
 
@@ -21,8 +24,10 @@ class RelaxedProblem(ABC):
     """An array model for some tiers of a search, with the conversions from and to its plans.
 
     The model for a tier must be a relaxation: every plan that is no worse than the best one, in that tier and
-    those above it, must be a solution of the model.
+    those above it, must be a solution of the model. It `has_drafts` if it implements `repair`.
     """
+
+    has_drafts = False
 
     def __init__(self, state: SearchState) -> None:
         self.state = state
@@ -62,3 +67,10 @@ class RelaxedProblem(ABC):
     @abstractmethod
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
         """Repair an assignment and offer the result. A gain is credited to the current method."""
+
+    def repair(self, hint: Assignment, costs: Sequence[int], deadline: Deadline) -> Solution | None:
+        """Return a solution near a hint for the first tiers alone, with at most some costs there.
+
+        That is quicker than `adopt`, and offers nothing.
+        """
+        raise NotImplementedError

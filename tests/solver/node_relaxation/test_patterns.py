@@ -56,9 +56,7 @@ def test_chosen_patterns_fit_their_nodes_and_keep_the_tiers_above(exact_nodes):
             SpreadMinima(model, program),
             np.random.default_rng(0),
         )
-        chosen, _ = PatternProgram(master, patterns, *arguments).solve(
-            SlotSizes(program), exact_nodes, 2, NEVER
-        )
+        chosen = PatternProgram(master, patterns, *arguments).solve(SlotSizes(program), exact_nodes, 2, NEVER)
         hint = rounding.from_patterns(model, master, chosen, plan, arguments[0])
         assert local.adopt(hint, costs[: last + 1], Deadline.after(0))  # without time for a repair
     assert local.best.costs[: last + 1] < costs[: last + 1]

@@ -1,0 +1,95 @@
+"""Programs on a few nodes of a plan, and the division of time among kinds of programs."""
+
+from collections import Counter
+
+import numpy as np
+import pytest
+from support.generators.variants import without_default_limits
+from support.runners.kernels import ensure_compiled, model_of
+
+import kubestow as ks
+from kubestow.runtime.deadline import NEVER, Deadline
+from kubestow.runtime.work import metering
+from kubestow.solver.arrays.model import Assignment
+from kubestow.solver.kernel import relaxation as relaxation_kernel
+from kubestow.solver.kernel import search as search_kernel
+from kubestow.solver.local.search import LocalSearch
+from kubestow.solver.node_relaxation import plan_changes
+from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
+from kubestow.solver.node_relaxation.tactics import Portfolio, Tactic
+
+
+def changes_by_subsets(monkeypatch, shape, n_programs, *, moves_waste):
+    """Yield the costs before each program that has a solution, and that solution with and without repair."""
+    subset = lambda self: [Tactic("subset", np.ones(60, dtype=bool), 6, 1, 0.025)]  # noqa: E731
+    monkeypatch.setattr(plan_changes.PlanChanges, "_tactics", subset)
+    model = model_of(without_default_limits(ks.generate("fleet", 0, nodes=60, shape=shape).snapshot))
+    local = LocalSearch(model, ensure_compiled(search_kernel), seed=0)
+    relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
+    with metering():
+        local.construct(None, Deadline.after(0))
+        costs, plan = local.best
+        evictions = [cost * name.startswith("evicted") for cost, name in zip(costs, model.costs.names)]  # noqa: B905
+        costs = costs[: np.argmax(evictions) + 1]
+        while not (master := relaxation.solved_master(costs[:-1])):
+            relaxation.improve(costs[:-1], costs[-1] + 5, plan, Deadline.after(0.3))
+        changes = relaxation.integer_programs.changes
+        for _ in range(n_programs):
+            hint, _ = changes.improve(master, costs, plan, set(), 1, NEVER, moves_waste=moves_waste)
+            if hint is not None:
+                repaired = local.repair(hint, costs, Deadline.after(0))
+                yield costs, hint, repaired
+                if repaired and repaired.costs[:-1] == costs[:-1]:
+                    costs, plan = repaired
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shape", ["saas", "stateful", "ml", "batch"])
+def test_solutions_on_a_few_nodes_are_cheaper_plans(monkeypatch, shape):
+    results = list(changes_by_subsets(monkeypatch, shape, 60, moves_waste=False))
+    assert results
+    assert all(repaired and repaired.costs < costs for costs, _, repaired in results)
+
+
+@pytest.mark.slow
+def test_waste_moves_at_the_same_cost_between_gains(monkeypatch):
+    results = list(changes_by_subsets(monkeypatch, "saas", 300, moves_waste=True))
+    gains = Counter(repaired.costs < costs for costs, _, repaired in results)
+    assert gains[True] > 0
+    assert gains[False] > 0
+
+
+def test_changes_of_two_threads_are_combined():
+    start, mine, theirs = (
+        Assignment(np.array(nodes), np.array(cards))
+        for nodes, cards in [([0, 1, 2], [0, 0, 0]), ([5, 1, 2], [0, 3, 0]), ([0, 1, -1], [0, 0, 0])]
+    )
+    assert np.array_equal(mine.applied_to(theirs, start), [[5, 1, -1], [0, 3, 0]])
+
+
+def run(portfolio, n_programs, seconds_of, saving_of):
+    """Return the seconds of each size of tactic."""
+    spent = Counter()
+    for _ in range(n_programs):
+        attempt = portfolio.choose(tier=1, seconds=1)
+        portfolio.resize(attempt, seconds := seconds_of(attempt))
+        portfolio.record(attempt, seconds, saving_of(attempt))
+        spent[attempt.tactic.size] += seconds
+    return spent
+
+
+def test_time_goes_to_the_tactic_that_gains_and_is_shared_again_once_it_stalls():
+    tactics = [Tactic("dive", np.ones(500, dtype=bool), size, 1) for size in (20, 100)]
+    portfolio = Portfolio(tactics, np.random.default_rng(0))
+    gaining = run(portfolio, 100, lambda it: it.n_nodes / 200, lambda it: it.tactic.size == 20)
+    stalled = run(portfolio, 100, lambda it: it.n_nodes / 200, lambda _: 0)
+    assert gaining[20] > 10 * gaining[100]
+    assert stalled[20] < 4 * stalled[100]
+
+
+@pytest.mark.parametrize("nodes_in_time", [4, 60])
+def test_exact_programs_get_the_nodes_that_fit_their_time(nodes_in_time):
+    tactic = Tactic("subset", np.ones(500, dtype=bool), 6, 1, exact_seconds=0.025)
+    portfolio = Portfolio([tactic], np.random.default_rng(0))
+    run(portfolio, 100, lambda it: 0.025 * (it.n_nodes / nodes_in_time) ** 2, lambda _: 1)
+    assert tactic.usual_size(tier=1, seconds=1) == pytest.approx(nodes_in_time, rel=0.25)
