@@ -12,6 +12,7 @@ the costs of the higher tiers restores it.
 
 from __future__ import annotations
 
+from collections import Counter
 from itertools import accumulate
 from math import sqrt
 from operator import mul
@@ -25,13 +26,14 @@ if TYPE_CHECKING:
 # A tier is nearly closed if its gap is at most one unit, or this share of its value.
 _NEARLY_CLOSED_GAP: Final = 0.02
 
-# A gain in the next open tier is worth half as much as one in a tier with this gap. Below a narrower gap it
-# is worth more, since the plan is more likely to be optimal there.
-_HALVING_GAP: Final = 16
-_MIN_WORTH_BELOW: Final = 0.2
+# A gain in the next open tier is worth half as much as one in a tier whose gap times its gains is this. A
+# plan is more likely to be optimal in a tier if the gap is narrow, or if it got there in few steps.
+_HALVING_DOUBT: Final = 32
+_MIN_WORTH_BELOW: Final = 0.15
 _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
-# A tier's patience, as a share of the part of the time left that its worth entitles it to.
-_PATIENCE_SHARE: Final = 0.25
+# A tier's patience as a share of the time left: if it is worth as much as all tiers below, and at most.
+_PATIENCE_SHARE: Final = 0.13
+_MAX_PATIENCE_SHARE: Final = 0.6
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
 # factor.
@@ -134,6 +136,11 @@ class Focus:
     def __init__(self, min_patience: float) -> None:
         self._min_patience = min_patience
         self._stalls: dict[int, tuple[tuple[int, ...], float]] = {}  # by tier: the costs, and their seconds
+        self._gains: Counter[int] = Counter()  # by tier
+
+    def record_gain(self, tier: int) -> None:
+        """Record a turn that has lowered a tier's cost."""
+        self._gains[tier] += 1
 
     def record(self, costs: tuple[int, ...], seconds: float) -> None:
         """Record a turn without a gain on the last tier of some `costs`."""
@@ -154,13 +161,13 @@ class Focus:
 
         `seconds` is the time left of all threads together, and `running` that of each tier's running turns.
         """
-        factors = (max(1 / (1 + sqrt(gap / _HALVING_GAP)), _MIN_WORTH_BELOW) for gap in gaps.values())
+        doubts = (gap * max(self._gains[tier], 1) for tier, gap in gaps.items())
+        factors = (max(1 / (1 + sqrt(doubt / _HALVING_DOUBT)), _MIN_WORTH_BELOW) for doubt in doubts)
         worths = [max(worth, _MIN_WORTH) for worth in accumulate(factors, mul, initial=1.0)][:-1]
         delays = {}
         for position, tier in enumerate(gaps):
-            patience = _PATIENCE_SHARE * seconds * worths[position] / sum(worths[position:])
+            worth, worth_below = worths[position], sum(worths[position + 1 :])
+            patience = seconds * min(_PATIENCE_SHARE * worth / (worth_below or worth), _MAX_PATIENCE_SHARE)
             stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)
-            delays[tier] = (
-                0.0 if stall < max(patience, self._min_patience) else stall / sqrt(worths[position])
-            )
+            delays[tier] = 0.0 if stall < max(patience, self._min_patience) else stall / sqrt(worth)
         return delays

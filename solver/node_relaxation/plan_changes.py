@@ -49,6 +49,9 @@ _DIVES: Final = ((28, 1.0), (75, 1.0), (LARGE_DIVE, 1.5), (100_000, 1.0))
 _BRANCHED_NODES: Final = (30, 110)
 # Up to this many nodes of other domains take the pods that those gangs displace.
 _MAX_OTHER_NODES: Final = 100
+# The factor by which the first number grows if no choice of domains gains, and else shrinks; and its limit.
+_BRANCHING_GROWTH: Final = 1.2
+_MAX_BRANCHING_SCALE: Final = 2.5
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
 _FREE_AT_RANDOM: Final = 0.3
 # The same for a node that does not suit the chosen pod of a subset's first node.
@@ -118,6 +121,7 @@ class PlanChanges:
         self._program: Program = programs.program
         self._portfolio = Portfolio(self._tactics(), random)
         self._priced: dict[int, _PricedPlan] = {}  # the latest of each tier
+        self._branching_scales: dict[int, float] = {}  # by tier: the factor on `_BRANCHED_NODES`
 
     def _tactics(self) -> list[Tactic]:
         types, programs = self._program.type_of_node, self._programs
@@ -255,13 +259,17 @@ class PlanChanges:
         programs, priced, types = self._programs, self._price(master, plan), self._program.type_of_node
         starts = programs.starts
         nodes = self._sample(priced.weights() * starts.usable_types(master)[types])
-        n_free = int(self._random.integers(*_BRANCHED_NODES))
+        scale = self._branching_scales.get(master.tier, 1.0)
+        n_free = int(scale * self._random.integers(*_BRANCHED_NODES))
         is_free = _whole_units(self._program.domain[starts.finest_key][types], nodes, n_free)
         is_free[self._sample(priced.weights())[: self._random.integers(_MAX_OTHER_NODES)]] = True
         program = PatternProgram(
             master, priced.patterns, is_free, costs[-1] - 1, programs.minima, self._random
         )
-        solution = program.choose_domains(starts, deadline) and program.solve(programs.sizes, 0, 0, deadline)
+        may_gain = program.choose_domains(starts, deadline)
+        scale = scale / _BRANCHING_GROWTH if may_gain else scale * _BRANCHING_GROWTH
+        self._branching_scales[master.tier] = min(max(scale, 1.0), _MAX_BRANCHING_SCALE)
+        solution = program.solve(programs.sizes, 0, 0, deadline) if may_gain else None
         return Change(from_patterns(self._model, master, solution, plan, is_free) if solution else None)
 
     @cached_property

@@ -34,8 +34,9 @@ _BUDGET_PER_VARIABLE: Final = 4e-4
 _SMALL_FORM: Final = 10_000
 # The seconds of a first trial on a larger form.
 _TRIAL_SECONDS: Final = 1.5
-# The weight of a turn on a larger form.
+# The weight of a turn on a larger form: in the first open tier, which it may prove, and below that.
 _LARGE_WEIGHT: Final = 1.5
+_LARGE_WEIGHT_BELOW: Final = 0.3
 # Beyond this many, it cannot close a gap in useful time.
 _LARGEST_FORM: Final = 40_000
 # A finished turn gives a cut, with which another may prove more. This many are tried.
@@ -241,7 +242,9 @@ class IntegerProgram(RelaxedMethod):
 
     def weight(self, tier: int) -> float:
         """Return little for a large form, on which branching seldom finds a plan or closes a gap."""
-        return self.time_weight if self._size(tier) <= _SMALL_FORM else min(self.time_weight, _LARGE_WEIGHT)
+        if self._size(tier) <= _SMALL_FORM:
+            return self.time_weight
+        return min(self.time_weight, _LARGE_WEIGHT_BELOW if any(self.state.gaps()[:tier]) else _LARGE_WEIGHT)
 
     def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one.

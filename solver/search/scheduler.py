@@ -387,6 +387,8 @@ class _Scheduler:
         )
         is_notable = rise >= _NOTABLE_RISE * gap if self._puts_plans_first else tally.bounds > 0
         account.record(seconds, saving=saving, has_raised_bound=is_notable)
+        if saving:
+            self._focus.record_gain(turn.tier)
         if has_prepared:
             self._focus.forget(turn.tier)
         elif turn.is_stalling and state.costs[: turn.tier + 1] == costs_before:

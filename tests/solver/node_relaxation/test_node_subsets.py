@@ -44,7 +44,7 @@ def changes_by_subsets(monkeypatch, shape, n_programs, *, moves_waste):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("shape", ["saas", "stateful", "ml", "batch"])
+@pytest.mark.parametrize("shape", ["saas", "stateful", "batch"])  # in ml, pods share devices
 def test_solutions_on_a_few_nodes_are_cheaper_plans(monkeypatch, shape):
     results = list(changes_by_subsets(monkeypatch, shape, 60, moves_waste=False))
     assert results
@@ -53,10 +53,10 @@ def test_solutions_on_a_few_nodes_are_cheaper_plans(monkeypatch, shape):
 
 @pytest.mark.slow
 def test_waste_moves_at_the_same_cost_between_gains(monkeypatch):
-    results = list(changes_by_subsets(monkeypatch, "saas", 300, moves_waste=True))
-    gains = Counter(repaired.costs < costs for costs, _, repaired in results)
-    assert gains[True] > 0
-    assert gains[False] > 0
+    results = list(changes_by_subsets(monkeypatch, "batch", 100, moves_waste=True))
+    savings = [costs[-1] - repaired.costs[-1] for costs, _, repaired in results]
+    assert min(savings) == 0
+    assert any(savings[savings.index(0) :])
 
 
 def test_changes_of_two_threads_are_combined():

@@ -213,9 +213,11 @@ def test_the_statistics_count_each_methods_turns_seconds_and_plans():
     }
 
 
-def patience(gaps, seconds):
+def patience(gaps, seconds, n_gains=0):
     """Return the stall after which the focus leaves the first tier."""
     focus = Focus(min_patience=1)
+    for _ in range(n_gains):
+        focus.record_gain(0)
     for stall in range(1_000):
         if focus.delays(gaps, (9,) * len(gaps), seconds, {})[0]:
             return stall
@@ -228,6 +230,11 @@ def test_a_tier_may_stall_longer_with_more_time_a_wider_gap_or_fewer_tiers_below
     assert patience({0: 2, 1: 2, 2: 2}, 400) > usual > patience({0: 2, 1: 2, 2: 2}, 0) == 1
     assert patience({0: 50, 1: 2, 2: 2}, 200) > usual
     assert patience({0: 2, 1: 2}, 200) > usual
+
+
+def test_a_tier_that_has_gained_often_may_stall_longer_but_leaves_time_for_the_others():
+    usual = patience({0: 10, 1: 2}, 200, n_gains=1)
+    assert 2 * usual <= patience({0: 10, 1: 2}, 200, n_gains=30) <= patience({0: 999, 1: 2}, 200, 999) < 150
 
 
 @pytest.mark.parametrize(
