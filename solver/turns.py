@@ -32,7 +32,7 @@ _HALVING_DOUBT: Final = 32
 _MIN_WORTH_BELOW: Final = 0.15
 _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
 # A tier's patience as a share of the time left: if it is worth as much as all tiers below, and at most.
-_PATIENCE_SHARE: Final = 0.13
+_PATIENCE_SHARE: Final = 0.24
 _MAX_PATIENCE_SHARE: Final = 0.6
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
