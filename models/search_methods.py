@@ -36,6 +36,10 @@ def option_name(method: str) -> str:
     return _SYNONYMS.get(name, name)
 
 
+def _prerequisites(name: str) -> list[str]:
+    return [needed, *_prerequisites(needed)] if (needed := METHODS[name]) else []
+
+
 def parse_methods(value: object) -> tuple[str, ...] | None:
     """Return the methods of a list, or of a string with commas, in a fixed order; None for `all`.
 
@@ -56,6 +60,7 @@ def parse_methods(value: object) -> tuple[str, ...] | None:
     if "all" in selected:
         return None
     for name, as_written in selected.items():
-        if (needed := METHODS[name]) and needed not in selected:
-            raise OptionError("--methods", f"{as_written} needs {needed}; add that")
+        if missing := [needed for needed in _prerequisites(name) if needed not in selected]:
+            remedy = "add that" if len(missing) == 1 else "add those"
+            raise OptionError("--methods", f"{as_written} needs {' and '.join(missing)}; {remedy}")
     return tuple(name for name in METHODS if name in selected)

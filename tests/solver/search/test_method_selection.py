@@ -59,6 +59,7 @@ def test_model_that_is_too_large_is_refused_unless_another_method_can_search(mon
     [
         ("simplex", "methods: 'simplex' is not one of all, cp-sat, local-search"),
         ("local-search,dive", "methods: dive needs node-relaxation; add that"),
+        ("patterns", "methods: patterns needs node-relaxation and local-search; add those"),
         ([], "methods: must be a list of names"),
         (3, "methods: must be a list of names"),
     ],
