@@ -15,7 +15,6 @@ from .gang_starts import GangStarts
 from .integer_form import IntegerForm, count_pairs
 from .master import dot
 from .pattern_program import PatternProgram, patterns_of_counts
-from .plan_changes import PlanChanges
 from .rounding import counts_of, from_patterns
 from .slots import SlotSizes
 from .spread_minima import SpreadMinima
@@ -65,7 +64,7 @@ class IntegerPrograms:
     """The integer programs of one relaxation. Each call gets a `master` that it does not change."""
 
     def __init__(self, model: ArrayModel, program: Program, seed: int) -> None:
-        self.model, self.program, self._random = model, program, np.random.default_rng(seed)
+        self.model, self.program, self.random = model, program, np.random.default_rng(seed)
         self._prices: dict[int, list[FloatVector]] = defaultdict(list)  # by tier, for its cuts
         self.has_gangs = any(label.kind == "members" for label in program.row_labels)
         self.gang_domain = _gang_domains(model, program)
@@ -87,11 +86,6 @@ class IntegerPrograms:
         """The variables that choose the domains of gangs."""
         return GangStarts(self.model, self.program)
 
-    @cached_property
-    def changes(self) -> PlanChanges:
-        """The programs that improve a plan."""
-        return PlanChanges(self, self._random)
-
     def size(self, upper: Ints) -> int:
         """Return about the number of columns for `branch`, given the variables' upper bounds."""
         return count_pairs(self.program, upper, self._branched)
@@ -109,14 +103,14 @@ class IntegerPrograms:
         types, cuts = self._branched, []
         is_outside = ~types[patterns.node_type]
         if is_outside.any():
-            program = PatternProgram(master, patterns, is_outside, costs[-1], self.minima, self._random)
+            program = PatternProgram(master, patterns, is_outside, costs[-1], self.minima, self.random)
             self._find_prices(master, program.master, deadline)
             gap = costs[-1] - master.objective
             if gap > _SMALL_GAP and program.master.cost - master.objective < _MIN_GANG_GAP * gap:
                 return None, None, True
             cuts = self._cuts(master, deadline)
         form = IntegerForm(master.tier_program, costs, types, cuts)
-        seed = int(self._random.integers(2**31))
+        seed = int(self.random.integers(2**31))
         bound, counts, is_complete = form.solve(min(seconds, deadline.remaining), seed)
         if counts is None:
             return bound, None, is_complete
@@ -125,7 +119,7 @@ class IntegerPrograms:
         solution: Columns | None = joined
         if is_outside.any():  # complete it, which also gives a cut for the next turn
             program = PatternProgram(
-                master, joined, ~types[joined.node_type], costs[-1] - 1, self.minima, self._random
+                master, joined, ~types[joined.node_type], costs[-1] - 1, self.minima, self.random
             )
             self._find_prices(master, program.master, deadline)
             solution = program.solve(self.sizes, _COMPLETED_NODES, _COMPLETING_SECONDS, deadline)
@@ -135,7 +129,7 @@ class IntegerPrograms:
         """Solve the LP of the nodes that `branch` leaves out, and keep its best dual values."""
         best_value, best_prices = -np.inf, whole.prices.copy()
         for _ in range(_CUT_ITERATIONS):
-            outside.approach_optimum(_CUT_EFFORT // 6, self._random, deadline)
+            outside.approach_optimum(_CUT_EFFORT // 6, self.random, deadline)
             if (cut := outside.cut(outside.prices.copy(), _CUT_EFFORT, deadline)) is None:
                 return
             value = cut.by_type.sum() + cut.by_variable.sum() - dot(cut.prices, outside.row_limits)

@@ -115,11 +115,11 @@ class PlanChanges:
     Each call gets a `master` that it does not change, and the `costs` of a `plan` down to the master's tier.
     """
 
-    def __init__(self, programs: IntegerPrograms, random: np.random.Generator) -> None:
-        self._programs, self._random = programs, random
+    def __init__(self, programs: IntegerPrograms) -> None:
+        self._programs, self._random = programs, programs.random
         self._model: ArrayModel = programs.model
         self._program: Program = programs.program
-        self._portfolio = Portfolio(self._tactics(), random)
+        self._portfolio = Portfolio(self._tactics(), self._random)
         self._priced: dict[int, _PricedPlan] = {}  # the latest of each tier
         self._branching_scales: dict[int, float] = {}  # by tier: the factor on `_BRANCHED_NODES`
 

@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from ..kernel.tables import FloatMatrix
     from .integer_programs import IntegerPrograms
     from .master import DualBound, Master
+    from .plan_changes import PlanChanges
 
 _Form = TypeVar("_Form", LinearMaster, PatternMaster)
 
@@ -297,6 +298,13 @@ class NodeRelaxation:
         from .integer_programs import IntegerPrograms
 
         return IntegerPrograms(self.model, self.program, self._seed)
+
+    @cached_property
+    def plan_changes(self) -> PlanChanges:
+        """The programs that improve a plan, which start from a `guide`."""
+        from .plan_changes import PlanChanges
+
+        return PlanChanges(self.integer_programs)
 
     def _new_master(self, form: type[_Form], given: Sequence[int], start: Assignment) -> _Form:
         seed = int(self._random.integers(2**32))

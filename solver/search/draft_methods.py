@@ -140,7 +140,7 @@ class Patterns(RelaxedMethod):
                     del self._drafts[tier]
 
     def _solve(self, master: PatternMaster, draft: _Draft, seconds: float, end: Deadline) -> Change:
-        changes, problem = draft.relaxation.integer_programs.changes, self._problem
+        changes, problem = draft.relaxation.plan_changes, self._problem
         costs, plan, pinned = draft.costs, draft.assignment, problem.pinned_classes()
         with search_lock_released():
             return changes.improve(master, costs, plan, pinned, seconds, end, moves_waste=problem.has_drafts)
@@ -163,6 +163,6 @@ class RackBranching(Patterns):
         return self.time_weight
 
     def _solve(self, master: PatternMaster, draft: _Draft, seconds: float, end: Deadline) -> Change:
-        changes, costs, plan = draft.relaxation.integer_programs.changes, draft.costs, draft.assignment
+        changes, costs, plan = draft.relaxation.plan_changes, draft.costs, draft.assignment
         with search_lock_released():
             return changes.move_gangs(master, costs, plan, end)

@@ -42,7 +42,7 @@ def first_solution(monkeypatch, request):
 def test_members_of_a_gang_get_one_rack_and_the_plan_needs_fewer_victims(first_solution):
     local, relaxation, costs = first_solution
     model, master = local.model, relaxation.solved_master(costs[:-1])
-    changes = relaxation.integer_programs.changes
+    changes = relaxation.plan_changes
     for _ in range(5):
         current = local.best.costs[: len(costs)]
         if hint := changes.move_gangs(master, current, local.best.assignment, NEVER).hint:
@@ -62,7 +62,7 @@ def test_dives_keep_each_gang_in_one_rack_however_few_rows_gangs_have(first_solu
     local, relaxation, costs = first_solution
     model, master = local.model, relaxation.solved_master(costs[:-1])
     assert {label.kind for label in relaxation.program.row_labels if "members" in label.kind} == kinds
-    changes, plan = relaxation.integer_programs.changes, local.best.assignment
+    changes, plan = relaxation.plan_changes, local.best.assignment
     hints = [changes.improve(master, costs, plan, set(), 1, NEVER).hint for _ in range(20)]
     assert any(hints)
     for hint, gang in product(filter(None, hints), (gang for gang in model.gangs.gangs if gang.key)):
@@ -76,5 +76,5 @@ def test_branching_leaves_the_shared_master_unchanged(first_solution):
     local, relaxation, costs = first_solution
     master = relaxation.solved_master(costs[:-1])
     before = [each.copy() for each in (master.upper, master.row_limits, master.columns.pattern)]
-    relaxation.integer_programs.changes.move_gangs(master, costs, local.best.assignment, NEVER)
+    relaxation.plan_changes.move_gangs(master, costs, local.best.assignment, NEVER)
     assert all(map(np.array_equal, before, (master.upper, master.row_limits, master.columns.pattern)))

@@ -33,7 +33,7 @@ def changes_by_subsets(monkeypatch, shape, n_programs, *, moves_waste):
         costs = costs[: np.argmax(evictions) + 1]
         while not (master := relaxation.solved_master(costs[:-1])):
             relaxation.improve(costs[:-1], costs[-1] + 5, plan, Deadline.after(0.3))
-        changes = relaxation.integer_programs.changes
+        changes = relaxation.plan_changes
         for _ in range(n_programs):
             hint, _ = changes.improve(master, costs, plan, set(), 1, NEVER, moves_waste=moves_waste)
             if hint is not None:

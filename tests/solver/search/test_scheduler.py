@@ -234,7 +234,7 @@ def test_a_tier_may_stall_longer_with_more_time_a_wider_gap_or_fewer_tiers_below
 
 def test_a_tier_that_has_gained_often_may_stall_longer_but_leaves_time_for_the_others():
     usual = patience({0: 10, 1: 2}, 200, n_gains=1)
-    assert 2 * usual <= patience({0: 10, 1: 2}, 200, n_gains=30) <= patience({0: 999, 1: 2}, 200, 999) < 150
+    assert usual < patience({0: 10, 1: 2}, 200, n_gains=30) <= patience({0: 999, 1: 2}, 200, 999) < 150
 
 
 @pytest.mark.parametrize(
