@@ -121,7 +121,9 @@ class PatternProgram:
         """
         master = self.master
         fewest, most = _SETTLING_ROUNDS
-        self._generate(min(max(_SETTLING_WORK // max(len(self._freed.block), 1), fewest), most), deadline)
+        n_rounds = min(max(_SETTLING_WORK // max(len(self._freed.block), 1), fewest), most)
+        # CP-SAT needs varied patterns, and an LP that has settled uses only a few.
+        self._generate(fewest if seconds else n_rounds, deadline)
         prices = master.prices.copy()
         if not self._dive(max_nodes if seconds else 0, deadline):
             return None

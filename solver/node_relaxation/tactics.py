@@ -100,7 +100,7 @@ class Portfolio:
         """Choose the tactic that has the least debt after one more program. A dive may take some seconds."""
         sizes = {each: each.usual_size(tier, seconds) for each in self._tactics}
         tactic = min(sizes, key=lambda it: it.debt + sizes[it] * it.seconds_per_node / self._weight(it))
-        is_whole = tactic.kind == "dive" and sizes[tactic] >= np.count_nonzero(tactic.pool)
+        is_whole = tactic.kind in {"dive", "slots"} and sizes[tactic] >= np.count_nonzero(tactic.pool)
         factor = 1 if is_whole else _SIZE_SPREAD ** self._random.uniform(-1, 1)
         exact_seconds = tactic.exact_seconds * (1 + self._stalls[tier] / _STALL_SECONDS)
         return Attempt(tactic, tier, sizes[tactic], max(round(sizes[tactic] * factor), 2), exact_seconds)

@@ -14,7 +14,7 @@ from kubestow.runtime.work import metering
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.kernel import search as search_kernel
 from kubestow.solver.local.search import LocalSearch
-from kubestow.solver.node_relaxation import topology_rows
+from kubestow.solver.node_relaxation import plan_changes, topology_rows
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 
 pytestmark = pytest.mark.slow
@@ -58,7 +58,8 @@ def test_members_of_a_gang_get_one_rack_and_the_plan_needs_fewer_victims(first_s
     [(None, {"members", "membersOnNode"}), (1_000, {"members"}), (1, set())],
     indirect=["first_solution"],
 )
-def test_dives_keep_each_gang_in_one_rack_however_few_rows_gangs_have(first_solution, kinds):
+def test_dives_keep_each_gang_in_one_rack_however_few_rows_gangs_have(monkeypatch, first_solution, kinds):
+    monkeypatch.setattr(plan_changes, "_UNRESTRICTED_CHANCE", 0)  # such dives leave gangs to the repair
     local, relaxation, costs = first_solution
     model, master = local.model, relaxation.solved_master(costs[:-1])
     assert {label.kind for label in relaxation.program.row_labels if "members" in label.kind} == kinds
