@@ -127,7 +127,7 @@ class SubsetProgram:
         program, types = self._program, self._types
         pods, victims = np.split(variables, [variables.searchsorted(program.n_pending)])
         demand, capacity = program.demand[pods, None], self._tier_program.capacity[types]
-        slots = np.where(demand > 0, capacity // np.maximum(demand, 1), np.inf).min(axis=2)
+        slots = np.where(demand > 0, capacity // np.maximum(demand, 1), np.inf).min(axis=2, initial=np.inf)
         is_allowed = np.vstack(
             (program.allowed[:, types][program.region[pods]], program.node_type[victims, None] == types)
         )
