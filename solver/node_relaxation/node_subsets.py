@@ -2,7 +2,7 @@
 
 The program has a column for each variable on each of those nodes, so it needs no patterns. Its size does not
 depend on the round: it omits every variable and row that the nodes cannot change. Pods under rules that the
-relaxation lacks stay where they are, so a solution is a plan unless pods share devices.
+relaxation lacks stay where they are. Local search still repairs a solution, as it may not be a plan.
 """
 
 from __future__ import annotations

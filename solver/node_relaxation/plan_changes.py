@@ -49,7 +49,7 @@ _DIVES: Final = ((28, 1.0), (75, 1.0), (LARGE_DIVE, 1.5), (100_000, 1.0))
 _BRANCHED_NODES: Final = (30, 110)
 # Up to this many nodes of other domains take the pods that those gangs displace.
 _MAX_OTHER_NODES: Final = 100
-# The factor by which the first number grows if no choice of domains gains, and else shrinks; and its limit.
+# The factor by which `_BRANCHED_NODES` grows if no choice of domains gains, and else shrinks; and its limit.
 _BRANCHING_GROWTH: Final = 1.2
 _MAX_BRANCHING_SCALE: Final = 2.5
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
