@@ -17,7 +17,7 @@ is a *difference*: all pods, whose matcher the tenants share, minus the tenant's
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -120,10 +120,17 @@ class _SummedWeights(Mapping[int, int]):
     def __init__(self, parts: _Parts) -> None:
         self._parts = parts
 
+    def get(self, count_class: int, default: Any = None) -> Any:
+        """Return a weight. A dry run of preemption asks for that of every victim."""
+        weight = 0
+        for part, sign in self._parts:
+            weight += sign * part.weight_by_count_class.get(count_class, 0)
+        return weight or default
+
     def __getitem__(self, count_class: int) -> int:
-        if weight := sum(sign * part.weight_by_count_class.get(count_class, 0) for part, sign in self._parts):
-            return weight
-        raise KeyError(count_class)
+        if not (weight := int(self.get(count_class, 0))):
+            raise KeyError(count_class)
+        return weight
 
     @cached_property
     def _count_classes(self) -> Ints:

@@ -33,6 +33,7 @@ from ...framework.volumes.unbound_volumes import unbound_volumes_of
 from ...models.lazy_dataclass import dataclass
 from ...runtime.checkpoints import with_checkpoints
 from .capacities import classes_with_volumes
+from .exclusive_terms import merged_terms
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -89,7 +90,7 @@ class DomainCounter:
     necessary : bool
         Whether the scheduler enforces it in every order of binding. Only such counters may enter a bound.
     source : AffinityTerm or SpreadConstraint or None
-        The anti-affinity term or the spread constraint that its carriers have.
+        The anti-affinity term or the spread constraint that its carriers have; None for a merged term.
     late : collection of int
         Matching pending classes that are bound after the carriers of their domain. They raise the minimum of
         a spread constraint, but do not count against its limit.
@@ -241,7 +242,8 @@ class _CounterBuilder:
         for pod in with_term.fixed:
             for term in required_anti_affinity(cluster, pod):
                 fixed[term].append(cluster.pods[pod].initial_node)
-        for term in (term for term in {**pending, **victims, **fixed} if term.selector is not None):
+        terms = [term for term in {**pending, **victims, **fixed} if term.selector is not None]
+        for term, originals in merged_terms(terms):
             matched = self._select(None, term)
             # kube-scheduler resolves a namespace selector differently in the term of a running pod.
             repelled = [
@@ -251,13 +253,16 @@ class _CounterBuilder:
                 and (term.namespace_selector is None or existing_term_matches(cluster, term, c.pod))
             ]
             key = self._key(term.topology_key)
-            if repelled and (term in victims or term in fixed):
-                yield self._avoiding_running_carriers(key, repelled, victims[term], fixed.get(term, ()))
-            if not (carriers := pending.get(term)):
+            running = {victim.index: victim for each in originals for victim in victims[each]}
+            nodes = [node for each in originals for node in fixed[each]]
+            if repelled and (running or nodes):
+                yield self._avoiding_running_carriers(key, repelled, list(running.values()), nodes)
+            if not (carriers := sorted({cls for each in originals for cls in pending[each]})):
                 continue
             # It holds in every order of binding only if all pods on both sides are checked by the filter.
             necessary = len(repelled) == len(matched.classes) and filtered.issuperset(carriers)
-            yield from self._avoiding_matching_pods(term, carriers, matched, necessary=necessary)
+            for counter in self._avoiding_matching_pods(key, carriers, matched):
+                yield replace(counter, necessary=necessary, source=term if originals == [term] else None)
 
     def _avoiding_running_carriers(
         self, key: int, repelled: Sequence[int], victims: Sequence[VictimClass], fixed_nodes: Sequence[int]
@@ -277,7 +282,7 @@ class _CounterBuilder:
         )
 
     def _avoiding_matching_pods(
-        self, term: AffinityTerm, carriers: Sequence[int], matched: Matching, *, necessary: bool
+        self, key: int, carriers: Sequence[int], matched: Matching
     ) -> Iterator[DomainCounter]:
         """Keep the pending carriers of a term out of the domains of the pods that it matches."""
         matching = self._class_numbers(matched.classes, matched.victims)
@@ -289,19 +294,9 @@ class _CounterBuilder:
             0: [c for c in carriers if c not in matching_set],
             1: [c for c in carriers if c in matching_set],
         }
-        key = self._key(term.topology_key)
         for limit, classes in carriers_by_limit.items():
             if classes:
-                yield DomainCounter(
-                    Rule.CEILING,
-                    key,
-                    limit,
-                    classes,
-                    matching,
-                    matched.fixed_nodes,
-                    necessary=necessary,
-                    source=term,
-                )
+                yield DomainCounter(Rule.CEILING, key, limit, classes, matching, matched.fixed_nodes)
 
     def host_ports(self) -> Iterator[DomainCounter]:
         """Yield a counter for each host port of a pending pod, which allows one user of the port per node."""
