@@ -42,7 +42,7 @@ def guard_against(retry: Retry, i: int) -> NoPreemption | None:
     if lift(guards[-1]) == now or not retry.fits(i, lift(guards[-1])) or retry.fits(i, now):
         return None
     guard = guards[bisect_left(guards, True, hi=len(guards) - 1, key=lambda g: retry.fits(i, lift(g)))]
-    kept = retry.on_nodes(lift(guard).gone - now.gone, retry.nodes(i, lift(guard)))
+    kept = retry.on_nodes(retry.guarded(info.priority, guard), retry.nodes(i, lift(guard)))
     if not retry.tracker.within_limits(kept[:1]):
         return None
     charged = {b for j in kept for b in retry.tracker.budgets_to_charge(j)}

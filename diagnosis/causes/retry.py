@@ -45,6 +45,8 @@ class Retry:
         self.budget = RetryBudget(state.cluster, deadline)
         self._states: dict[frozenset[int], State] = {}
         self._victims: dict[Hashable, frozenset[int]] = {}
+        self._equal_victims: dict[frozenset[int], frozenset[int]] = {}
+        self._differences: dict[tuple[frozenset[int], frozenset[int]], frozenset[int]] = {}
         self._shapes: dict[int, Hashable] = {}
         self._starts: dict[Hashable, bool] = {}
 
@@ -133,8 +135,15 @@ class Retry:
         if key not in self._victims:
             self.budget.spend(n_lower)
             lower = running[:n_lower][::-1]
-            self._victims[key] = frozenset(lower) - protected(cluster, self.state, lower, guard, self.tracker)
+            victims = frozenset(lower) - protected(cluster, self.state, lower, guard, self.tracker)
+            # Equal sets are one object, so that comparing them reads no pod.
+            self._victims[key] = self._equal_victims.setdefault(victims, victims)
         return self._victims[key]
+
+    def guarded(self, priority: int, guard: int) -> frozenset[int]:
+        """Return those `victims` that a preemptor may evict only if it passes a guard."""
+        with_guard, without = key = self.victims(priority, guard), self.victims(priority, priority)
+        return recently_used(self._differences, key, lambda: with_guard - without, _MAX_STATES)
 
     def on_nodes(self, pods: frozenset[int], nodes: Bools) -> list[int]:
         """Return those of some pods that are on some nodes, or else all, as they block from elsewhere."""

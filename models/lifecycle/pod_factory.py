@@ -141,7 +141,6 @@ class PodFactory:
         self._groups_own_claims = snapshot.feature_gates.known_to(snapshot.kube_version).enabled(
             "DRAWorkloadResourceClaims"
         )
-        self._pods = {item.key: item for item in snapshot.pods}
         self._groups = {item.key: item for item in snapshot.pod_groups}
         self._composites = {item.key: item for item in snapshot.composite_pod_groups}
         self._resource_claims = {item.key: item for item in snapshot.resource_claims}
@@ -152,6 +151,10 @@ class PodFactory:
         # The same for whole pods: an old pod's spec, that pod, and its replacement.
         self._first_replicas: dict[Hashable, tuple[object, Pod, Pod]] = {}
         self._template_of_replica = once_per_workload(self._find_template)
+
+    @cached_property
+    def _pods(self) -> dict[str, Pod]:
+        return {item.key: item for item in self._snapshot.pods}
 
     @cached_property
     def quotas(self) -> Quotas:

@@ -63,8 +63,9 @@ def restarts_among(
     dependants: dict[str, list[str]] = defaultdict(list)
     leader_of = once_per_workload(owners.leader_of)
     for pod in running:
-        dependants[leader_of(pod)].append(pod.key)
-    for pod in running:
+        if leader := leader_of(pod):
+            dependants[leader].append(pod.key)
+    for pod in running if dependants else ():
         if pod.key in dependants:  # the garbage collector deletes them with it
             restarts.restarted_with[pod.key] = tuple(dict.fromkeys((pod.key, *dependants[pod.key])))
     for unit in workload_units(running, resources):
