@@ -24,7 +24,7 @@ from .retry_budget import RetryBudget
 if TYPE_CHECKING:
     from collections.abc import Hashable
 
-    from ...framework.definitions.arrays import Bools
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.plugins.base import FilterPlugin
     from ...framework.state.state import State
     from ...runtime.deadline import Deadline
@@ -47,6 +47,7 @@ class Retry:
         self._victims: dict[Hashable, frozenset[int]] = {}
         self._equal_victims: dict[frozenset[int], frozenset[int]] = {}
         self._differences: dict[tuple[frozenset[int], frozenset[int]], frozenset[int]] = {}
+        self._sorted: dict[frozenset[int], Ints] = {}
         self._shapes: dict[int, Hashable] = {}
         self._starts: dict[Hashable, bool] = {}
 
@@ -148,7 +149,9 @@ class Retry:
     def on_nodes(self, pods: frozenset[int], nodes: Bools) -> list[int]:
         """Return those of some pods that are on some nodes, or else all, as they block from elsewhere."""
         self.budget.spend(len(pods) // 4)
-        numbers = np.sort(np.fromiter(pods, dtype=np.int64))
+        numbers = recently_used(
+            self._sorted, pods, lambda: np.sort(np.fromiter(pods, dtype=np.int64)), _MAX_STATES
+        )
         on_nodes: list[int] = numbers[nodes[self.state.node_of[numbers]]].tolist() or numbers.tolist()
         return on_nodes
 

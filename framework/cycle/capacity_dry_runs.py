@@ -1,7 +1,7 @@
 """Preemption dry runs that depend only on capacity, vectorised over nodes.
 
 A dry run removes the evictable pods of a node, and then puts back (*reprieves*) each in turn if the preemptor
-still fits. One step here reprieves a pod on every node, from one row of `PotentialVictims.pods`.
+still fits. One step here reprieves a pod on every node, from one column of `PotentialVictims.pods`.
 
 A *forced victim* is a pod that must leave because of another filter, such as a host port conflict (see
 `dry_runs`). In array shapes, N counts all nodes, K those of one batch, D the pods of a node, P all
@@ -101,7 +101,7 @@ class CapacityDryRuns:
         """Return the candidate of the lowest `CandidateCost` among some that `helps` marks, at least one."""
         table, nodes, ranks = self._table, self._nodes[positions], importance_of(self._cluster).age_ranks
         best = table.cheapest_node(self._cluster, nodes)
-        pods = self._victims.pods[:, best].take(table.evicts[best].nonzero()[0])
+        pods = self._victims.pods[best].take(table.evicts[best].nonzero()[0])
         victims = tuple(sorted(pods.tolist()[::-1], key=ranks.item))
         return Candidate(best, victims, table.costs.item(_VIOLATIONS, best))
 
@@ -110,7 +110,7 @@ class DryRunTable:
     """The last dry run on each node, for the preemptors of one priority that have equal requests.
 
     A preemption changes one node, so the next one finds most results here. A result is valid while its inputs
-    are the same: the spare capacity, the column of potential victims, and the forced victim.
+    are the same: the spare capacity, the row of potential victims, and the forced victim.
 
     Attributes
     ----------
@@ -118,7 +118,7 @@ class DryRunTable:
     costs : int64[5, N]
         Numbers that order the nodes as the fields of `CandidateCost` do, without the node's name.
     evicts : bool[N, D]
-        Which pods of each node's column in `PotentialVictims.pods` are victims.
+        Which pods of each node's row in `PotentialVictims.pods` are victims.
     last_node : int
         The highest node of the last dry runs, or -1.
     """
@@ -165,7 +165,7 @@ class DryRunTable:
 
     def _update_by_loop(self, loops: Loops, inputs: DryRunInputs, nodes: Ints) -> None:
         cluster, victims = inputs.state.cluster, inputs.victims
-        self._widen_evicts(len(victims.pods))
+        self._widen_evicts(victims.pods.shape[1])
         loops.update_dry_runs(
             nodes,
             inputs.fit.free_capacity(inputs.state, inputs.i),
@@ -236,7 +236,7 @@ class DryRunTable:
         max_depth = max(sizes.item(sizes.argmax()), 1)
         depth = max_depth if all_pods else min(_FIRST_DEPTH, max_depth)
         while True:
-            pods = inputs.victims.pods[:depth].take(nodes, axis=1)
+            pods = inputs.victims.pods[nodes, :depth].T.copy()
             amounts = np.empty((depth, len(rows), len(nodes)), dtype=np.int64)
             for k, row in enumerate(rows):
                 amounts[:, k] = self._usages[row].take(pods)

@@ -50,15 +50,15 @@ class PotentialVictims:
         Whether a node has any, protected or not.
     max_free : FreeCapacity
         The capacity that is free once they are all gone.
-    pods : int64[D, N]
-        A column for each node on which `prepare` was called: the pods that are not protected, the last to be
+    pods : int64[N, D]
+        A row for each node on which `prepare` was called: the pods that are not protected, the last to be
         reprieved first, and then `NO_POD`.
     sizes, n_compliant : int64[N]
-        How many pods a column has, and how many of its first ones violate no PDB if all are evicted.
+        How many pods a row has, and how many of its first ones violate no PDB if all are evicted.
     guards : int64[N]
-        The `lowest_guard` of the pods that a column omits, or `NO_GUARD`.
+        The `lowest_guard` of the pods that a row omits, or `NO_GUARD`.
     versions : int64[N]
-        How often each column has been computed.
+        How often each row has been computed.
     """
 
     def __init__(self, cluster: "Cluster", priority: int) -> None:
@@ -77,7 +77,7 @@ class PotentialVictims:
         self.max_free = FreeCapacity(self._usage)
         self._is_stale: Bools = np.ones(n_nodes, dtype=np.bool_)
         self.has_pods: Bools = np.zeros(n_nodes, dtype=np.bool_)
-        self.pods: Ints = np.full((1, n_nodes), NO_POD)
+        self.pods: Ints = np.full((n_nodes, 1), NO_POD)
         self.sizes: Ints = np.zeros(n_nodes, dtype=np.int64)
         self.n_compliant: Ints = np.zeros(n_nodes, dtype=np.int64)
         self.guards: Ints = np.full(n_nodes, NO_GUARD)
@@ -131,12 +131,12 @@ class PotentialVictims:
         return [j for j in self._pods_on[n] if is_lower[j]]
 
     def prepare(self, state: "State", pdb_tracker: "PdbTracker", nodes: Ints) -> None:
-        """Compute the columns of those of the given nodes that have no valid one."""
+        """Compute the rows of those of the given nodes that have no valid one."""
         for n in nodes[self._is_stale[nodes]].tolist():
             pods, n_violating, self.guards[n] = self._in_reprieve_order(state, pdb_tracker, n)
-            if (missing := len(pods) - len(self.pods)) > 0:
-                self.pods = np.pad(self.pods, ((0, missing), (0, 0)), constant_values=NO_POD)
-            self.pods[:, n] = pods[::-1] + [NO_POD] * -missing
+            if (missing := len(pods) - self.pods.shape[1]) > 0:
+                self.pods = np.pad(self.pods, ((0, 0), (0, missing)), constant_values=NO_POD)
+            self.pods[n] = pods[::-1] + [NO_POD] * -missing
             self.sizes[n] = len(pods)
             self.n_compliant[n] = len(pods) - n_violating
             self.versions[n] += 1

@@ -57,7 +57,7 @@ def update_dry_runs(
         # Remove only the least important pods that make room, because all others would be reprieved.
         depth, keeps_forced_victim = 0, forced_victim >= 0
         while depth < sizes[n] and (keeps_forced_victim or (first | second | third | slots | other) < 0):
-            pod = pods[depth, n]
+            pod = pods[n, depth]
             first, second, third = first + usage[pod, r1], second + usage[pod, r2], third + usage[pod, r3]
             slots, other = slots + 1, other + (other_usage[pod] if has_other else 0)
             keeps_forced_victim &= pod != forced_victim
@@ -68,7 +68,7 @@ def update_dry_runs(
         for position in range(evicts.shape[1]):
             evicts[n, position] = False
         for position in range(depth - 1 if fits[n] else -1, -1, -1):
-            pod = pods[position, n]
+            pod = pods[n, position]
             after = first - usage[pod, r1], second - usage[pod, r2], third - usage[pod, r3]
             other_after = other - (other_usage[pod] if has_other else 0)
             if (after[0] | after[1] | after[2] | (slots - 1) | other_after) >= 0 and pod != forced_victim:
