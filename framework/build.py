@@ -35,6 +35,7 @@ from .index.label_usage import LabelUsage
 from .index.matchers import LabelClass, MatcherIndex
 from .index.podinfo import PodInfo
 from .index.signature import claims_as_written, common_signature, individual_signature
+from .rules.budgets import budget_index, budgets
 from .volumes.attachments import attachments_of
 from .volumes.pod_volumes import VolumeUses, uses_of
 from .volumes.signature import VolumeSignatures
@@ -101,6 +102,8 @@ def with_added_pods(
         if all(getattr(snapshot, name) == getattr(cluster.snapshot, name) for name in _STORAGE_FIELDS):
             inherit(extended, cluster, storage_of, unbound_volumes_of)
             attachments_of(extended).adopt(attachments_of(cluster))
+        if snapshot.pod_disruption_budgets is cluster.snapshot.pod_disruption_budgets:
+            inherit(extended, cluster, budgets, budget_index)
         extended.caches[uses_of] = VolumeUses(added, uses_of(cluster))
         count_classes = _CountClasses(extended)
         for info in (*(cluster.pods[i] for i in cluster.count_class_representatives), *added):

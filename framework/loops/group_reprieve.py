@@ -104,7 +104,9 @@ def reprieve_units(
         raw_scores,
     )
     scoring = allocatable, static_ranks, fit, strategy, shape, balance, scores_change
-    n_followers = kinds[:, SIZE].sum() - len(leaders)
+    n_followers = -len(leaders)
+    for kind in range(len(kinds)):  # with `sum`, loading this loop would import SciPy
+        n_followers += kinds[kind, SIZE]
     n_placed, n_taken = -1, 0  # by the accepted placement of the leaders; -1 if there is none
     start = 0
     for unit in range(len(unit_ends)):

@@ -79,7 +79,7 @@ def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
     info = cluster.pods[i]
     if not (info.labels or cluster.release.empty_selectors_match):
         return ()
-    return tuple(_budget_index(cluster).matching(info.namespace, info.labels))
+    return tuple(budget_index(cluster).matching(info.namespace, info.labels))
 
 
 def charged_budgets(cluster: "Cluster", i: int) -> list[int]:
@@ -101,5 +101,6 @@ def _charged_by_label_class(cluster: "Cluster") -> dict[int, tuple[int, ...]]:
 
 
 @cached(Dependency.INPUT, any_queue=True)
-def _budget_index(cluster: "Cluster") -> SelectorIndex[Budget]:
+def budget_index(cluster: "Cluster") -> SelectorIndex[Budget]:
+    """Return the budgets by their selectors."""
     return SelectorIndex(((b.namespace,), b.selector, b) for b in budgets(cluster))

@@ -22,7 +22,7 @@ from ...models.lifecycle.eviction import ignores_budgets
 from ...models.lifecycle.jobs import failing_jobs, retries_left
 from ...models.lifecycle.owners import once_per_workload, owner_key
 from ...models.lifecycle.pod_factory import PodFactory
-from ...models.lifecycle.restarts import Restarts, restarts_of
+from ...models.lifecycle.restarts import Restarts, may_end_job, restarts_of
 from ...models.lifecycle.unreplaced import finished_queue_workers, unready_predecessors
 from ...models.uncreatable import CreationEvidence
 from ..index.caches import Dependency, cached
@@ -277,7 +277,8 @@ def reasons_against(cluster: Cluster, i: int, options: MoveOptions) -> Iterator[
             yield "host-path"
     if template and template.spec.node_name:
         yield "names-node"
-    if (isinstance(owner, Job) and retries_left(owner, pod) == 0) or info.key in _restarts(cluster).ends_job:
+    ends_job = may_end_job(pod) and info.key in _restarts(cluster).ends_job
+    if ends_job or (isinstance(owner, Job) and retries_left(owner, pod) == 0):
         yield "fails-job"
     if info.key in _finished_workers(cluster) or (has_controller and not is_replaced):
         yield "not-replaced"

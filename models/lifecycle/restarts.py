@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 _ENDS_JOB: Final = frozenset(("AbortJob", "TerminateJob", "CompleteJob"))
 _DEFAULT_MAX_RETRY: Final = 3
+_VOLCANO_JOB: Final = "Job", "batch.volcano.sh"
 
 
 class Restarts(NamedTuple):
@@ -44,6 +45,11 @@ class Restarts(NamedTuple):
 def restarts_of(snapshot: Snapshot) -> Restarts:
     """Return the effects of evictions in a cluster."""
     return restarts_among(snapshot.pods, Owners(snapshot), snapshot.custom_resources)
+
+
+def may_end_job(pod: Pod) -> bool:
+    """Whether a pod could be in `Restarts.ends_job`. This reads no other pod."""
+    return ray.is_head(pod.metadata.labels) or _owner(pod)[:2] == _VOLCANO_JOB
 
 
 def restart_scope(owners: Owners, pod: Pod) -> str:
@@ -81,7 +87,7 @@ def restarts_among(
     if jobs:
         for pod in running:
             kind, group, key = _owner(pod)
-            if (kind, group) == ("Job", "batch.volcano.sh") and key in jobs:
+            if (kind, group) == _VOLCANO_JOB and key in jobs:
                 members[key].append(pod)
     for key, pods in members.items():
         _add_volcano_job(restarts, jobs[key], pods)
