@@ -94,14 +94,8 @@ def conditions_on(
     `placed` is the result's verdict on all of them: True if they are placed, False if they stay pending, and
     None if it varies or is unknown. `victims` are the keys of the pods that the result preempts.
     """
-    if keys is None:
-        pods = [pod for pod in snapshot.pods if not pod.spec.node_name and not pod.is_terminal]
-    else:
-        pods = [pod for pod in snapshot.pods if pod.key in keys]
-    evicted = set(victims)
-    conditions = conditions_of(
-        snapshot, ((pod, placed) for pod in pods), (pod for pod in snapshot.pods if pod.key in evicted)
-    )
+    pods = snapshot.pending_pods if keys is None else snapshot.pods_named(keys)
+    conditions = conditions_of(snapshot, ((pod, placed) for pod in pods), snapshot.pods_named(victims))
     return relevant_conditions(snapshot, conditions, pods) if placed is False else conditions
 
 
@@ -129,7 +123,7 @@ def conditions_for_answer(document: DocumentModel, snapshot: Snapshot) -> tuple[
             elif isinstance(value, str):
                 keys.add(value)
     evicted = keys | kept_by_controller
-    running = [pod for pod in snapshot.pods if pod.key in evicted and pod.spec.node_name]
+    running = [pod for pod in snapshot.pods_named(evicted) if pod.spec.node_name]
     return (
         *conditions_on(snapshot, keys),
         *deletion_conditions(snapshot, running),

@@ -60,7 +60,7 @@ def complete_pending_pod(ctx: click.Context, param: click.Parameter, incomplete:
     snapshot = _load_for_completion(arguments[0])
     if snapshot is None:
         return []
-    pending = [pod for pod in snapshot.pods if not pod.spec.node_name and not pod.is_terminal]
+    pending = snapshot.pending_pods
     namespace = ctx.params.get("namespace")
     if namespace is None:
         names = [pod.key for pod in pending]

@@ -258,9 +258,8 @@ def peers_of_gated_members(snapshot: Snapshot) -> set[str]:
         else:
             tree_of[group.key] = group.key
     pending_members = []
-    for pod in snapshot.pods:
-        reference = pod.spec.scheduling_group
-        if reference and not (pod.spec.node_name or pod.is_terminal or pod.is_terminating):
+    for pod in snapshot.pending_pods:
+        if (reference := pod.spec.scheduling_group) and not pod.is_terminating:
             pending_members.append((tree_of.get(f"{pod.namespace}/{reference.pod_group_name}"), pod))
     gated_trees = {tree for tree, pod in pending_members if tree and pod.spec.scheduling_gates}
     return {pod.key for tree, pod in pending_members if tree in gated_trees and not pod.spec.scheduling_gates}

@@ -47,7 +47,7 @@ def preemption_policy_error(spec: GroupSpec, pods: Sequence[Pod]) -> str | None:
 
 def draft_caveats(snapshot: Snapshot) -> dict[str, list[Caveat]]:
     """Return the caveats of the pending pods that a drafted rule admits or holds back, by pod key."""
-    members = _members_by_group(snapshot, (pod for pod in snapshot.pods if _is_pending(pod)))
+    members = _members_by_group(snapshot, (pod for pod in snapshot.pending_pods if _is_queued(pod)))
     if not members:
         return {}
     composites = {item.key: item for item in snapshot.composite_pod_groups}
@@ -68,8 +68,8 @@ def ranking_conditions(snapshot: Snapshot, preemptors: Iterable[Pod]) -> tuple[V
     return (VerdictCondition(cause=VICTIM_RANKING, pods=keys),) if keys else ()
 
 
-def _is_pending(pod: Pod) -> bool:
-    return not (pod.spec.node_name or pod.is_terminal or pod.is_terminating or pod.spec.scheduling_gates)
+def _is_queued(pod: Pod) -> bool:
+    return not (pod.is_terminating or pod.spec.scheduling_gates)
 
 
 def _members_by_group(snapshot: Snapshot, pods: Iterable[Pod]) -> list[tuple[PodGroup, list[Pod]]]:

@@ -213,6 +213,11 @@ class Snapshot:
         """The position of each pod, by key."""
         return {pod.metadata.key: position for position, pod in enumerate(self.pods)}
 
+    @cached_property
+    def pending_pods(self) -> tuple[Pod, ...]:
+        """The unfinished pods without a node, including those that are gated or terminating."""
+        return tuple([pod for pod in self.pods if not (pod.spec.node_name or pod.is_terminal)])
+
     def pods_named(self, keys: Iterable[str | None]) -> list[Pod]:
         """Return those of some pods that exist, in input order. Only the first call reads all pods."""
         positions = {self.pod_positions.get(key, -1) for key in keys if key}

@@ -78,10 +78,8 @@ class Preemptions:
 
     def harm_fields(self) -> dict[str, Any]:
         """Return a plan's `broken_gangs` and `protected_victims`."""
-        victims, pods = set(self.victims), self.snapshot.pods if self.victims else ()
-        running = (
-            pod for pod in pods if pod.key in victims and pod.spec.node_name and not pod.is_terminating
-        )
+        victims = self.snapshot.pods_named(self.victims)
+        running = (pod for pod in victims if pod.spec.node_name and not pod.is_terminating)
         protected = tuple(
             ProtectedVictim(pod=pod.key, protection=kind)
             for pod in running

@@ -97,13 +97,13 @@ def observations(snapshot: Snapshot, predicted: Mapping[str, str | None]) -> tup
 
     `predicted` has kube-scheduler's message for each pending pod, or None if the pod gets a node.
     """
-    pods = [pod for pod in snapshot.pods_named(predicted) if not is_made_up(pod)]
-    if not (pods := [pod for pod in pods if pod.metadata.uid or pod.status.conditions]):
+    pods = [pod for pod in snapshot.pods_named(predicted) if pod.metadata.uid or pod.status.conditions]
+    if not pods:
         return ()
     reader = _Reader(snapshot)
     groups: dict[Hashable, list[Observation]] = defaultdict(list)
     for pod in pods:
-        for each in reader.of(pod, predicted[pod.key]):
+        for each in (each for each in reader.of(pod, predicted[pod.key]) if not is_made_up(pod)):
             subjects = each.message.partition(":")[0] if each.kind == "error" else _subjects(each.message)
             groups[each.kind, each.source, each.likely, subjects].append(each)
     return tuple(map(_merged, sorted(groups.values(), key=lambda group: -len(group))))

@@ -287,8 +287,7 @@ def _conditions(
         return plan.conditions
     if not causes:  # no further node makes a pod wait
         return tuple(each for each in plan.conditions if each not in gap_conditions(snapshot, "nodes"))
-    waiting = {each.pod for each in plan.unschedulable}
-    pods = [pod for pod in snapshot.pods if pod.key in waiting]
+    pods = snapshot.pods_named(each.pod for each in plan.unschedulable)
     any_node_matters = any(cause.kind not in ("held", "rejected") for cause in causes)
     return relevant_conditions(snapshot, plan.conditions, pods, nodes_matter=any_node_matters)
 

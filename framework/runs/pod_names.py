@@ -78,8 +78,8 @@ def pending_pods_of(snapshot: Snapshot, name: str, kind: str = "") -> list[Pod]:
     owners = Owners(snapshot)
     members = [
         pod
-        for pod in snapshot.pods
-        if not (pod.spec.node_name or pod.is_terminal or pod.is_terminating)
+        for pod in snapshot.pending_pods
+        if not pod.is_terminating
         and any(
             name in (key, key.partition("/")[2]) and (not kind or is_name_of_kind(kind, owner_kind))
             for owner_kind, key in _workloads(owners, pod)

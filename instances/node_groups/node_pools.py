@@ -23,7 +23,7 @@ from ...models.kubernetes.requests import amount
 from ...models.notes import first_few
 from ...models.snapshot import Snapshot
 from ...models.validation.reading import read
-from ..notes.unmodelled import pending_pods, with_pod_count
+from ..notes.unmodelled import with_pod_count
 from .labels import (
     INSTANCE_TYPE,
     derived_labels,
@@ -73,7 +73,7 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
         shared_limits += _resource_limits(pool, offers, snapshot.nodes)
         notes.update(_notes(pool, offers))
     used_group_limits = tuple(group_limits[name] for name in dict.fromkeys(offer.group for offer in offers))
-    pending = pending_pods(snapshot)
+    pending = len(snapshot.pending_pods)
     counted = [with_pod_count(text, pending, at_most=True) for text in sorted(notes)]
     return Catalogue(tuple(offers), used_group_limits, tuple(shared_limits)), [*catalogue.notes, *counted]
 
@@ -110,7 +110,7 @@ def unapplied_pools(snapshot: Snapshot) -> Iterator[str]:
     """Yield a warning if the cluster has NodePools, for commands that add nodes without using them."""
     if any(isinstance(item, NodePool) for item in snapshot.custom_resources):
         text = "not modelled: the requirements, taints and limits of NodePools; `provision` applies them"
-        yield with_pod_count(text, pending_pods(snapshot), at_most=True)
+        yield with_pod_count(text, len(snapshot.pending_pods), at_most=True)
 
 
 def _labels(offer: Offer) -> dict[str, str]:

@@ -48,7 +48,7 @@ class PoolRules:
         self._only_copies = only_copies
         self._snapshot = snapshot
         self._pools = [item for item in snapshot.custom_resources if isinstance(item, NodePool)]
-        self._pending = [pod for pod in snapshot.pods if not (pod.spec.node_name or pod.is_terminal)]
+        self._pending = snapshot.pending_pods
         self._offered: dict[tuple[str, str], set[str]] = defaultdict(set)  # values by pool and label
         for labels in (labels_of(offer.objects[0]) for offer in catalogue.offers):
             for key, value in labels.items():

@@ -42,11 +42,7 @@ def missing_kinds(snapshot: Snapshot, exempt: Collection[str] = ()) -> list[str]
     exempt : collection of str
         Kinds that are not missing although the snapshot has none of them.
     """
-    spread = [
-        pod
-        for pod in snapshot.pods
-        if not pod.spec.node_name and not pod.is_terminal and not pod.spec.topology_spread_constraints
-    ]
+    spread = [pod for pod in snapshot.pending_pods if not pod.spec.topology_spread_constraints]
     # The owners by which default topology spreading groups pods.
     kinds = [kind for kind in OWNERS if BUILT_IN_KINDS[kind].has_replicas]
     consequence = "default topology spreading cannot group the pods"

@@ -34,7 +34,7 @@ def ignored_kinds(snapshot: Snapshot) -> Iterator[str]:
     counts = {kind: f"{number} {kind}" for kind, number in sorted(snapshot.ignored.items())}
     recorded = {item.spec.kind for item in snapshot.custom_resources if isinstance(item, UnmodelledKind)}
     if policies := [counts.pop(kind) for kind in sorted((_POLICIES | recorded) & counts.keys())]:
-        yield with_pod_count(f"not modelled: {', '.join(policies)}", pending_pods(snapshot), at_most=True)
+        yield with_pod_count(f"not modelled: {', '.join(policies)}", len(snapshot.pending_pods), at_most=True)
     if any(isinstance(item, EvictionWebhook) for item in snapshot.custom_resources):
         counts = {kind: text for kind, text in counts.items() if kind not in ADMISSION_KINDS}
     for gap in snapshot.gaps:
@@ -60,18 +60,13 @@ def gap_notes(snapshot: Snapshot) -> Iterator[str]:
         yield "the input is only part of a cluster; dump all of it with `kubestow snapshot` (docs/input.md)"
 
 
-def pending_pods(snapshot: Snapshot) -> int:
-    """Count the pods without a node."""
-    return sum(not (pod.spec.node_name or pod.is_terminal) for pod in snapshot.pods)
-
-
 def unmodelled(snapshot: Snapshot) -> Iterator[str]:
     """Describe other schedulers, and the keys, fields, gates and profile settings that have no effect."""
     profiles = {
         item.scheduler_name: item
         for item in (snapshot.configuration or KubeSchedulerConfiguration()).profiles
     }
-    pods = [pod for pod in snapshot.pods if not (pod.spec.node_name or pod.is_terminal or pod.is_terminating)]
+    pods = [pod for pod in snapshot.pending_pods if not pod.is_terminating]
     for name, number in Counter(pod.spec.scheduler_name for pod in pods).items():
         if name not in profiles:
             remedy = f"map it with --scheduler-profile {name}={next(iter(profiles))}"
@@ -86,4 +81,4 @@ def unmodelled(snapshot: Snapshot) -> Iterator[str]:
     if blocked := peers_of_gated_members(snapshot):
         yield with_pod_count(GATED_MEMBER, len(blocked))
     for cause in general_causes(snapshot):
-        yield with_pod_count(cause, pending_pods(snapshot), at_most=True)
+        yield with_pod_count(cause, len(snapshot.pending_pods), at_most=True)

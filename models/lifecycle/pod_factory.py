@@ -154,7 +154,8 @@ class PodFactory:
 
     @cached_property
     def _pods(self) -> dict[str, Pod]:
-        return {item.key: item for item in self._snapshot.pods}
+        pods = self._snapshot.pods
+        return {key: pods[position] for key, position in self._snapshot.pod_positions.items()}
 
     @cached_property
     def quotas(self) -> Quotas:

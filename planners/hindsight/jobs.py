@@ -93,7 +93,7 @@ def _unmodelled_features(scenario: Scenario) -> Iterator[str]:
         yield "a warmUp, whose jobs it could delay at no cost"
     if scenario.snapshot.quotas:
         yield "the quotas of job queues"
-    pods = [pod for pod in scenario.snapshot.pods if not (pod.spec.node_name or pod.is_terminal)]
+    pods = list(scenario.snapshot.pending_pods)
     for action in (event.action for event in scenario.events):
         if isinstance(action, Arrivals | JobTable):
             pods += pod_templates(action)

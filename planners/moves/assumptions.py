@@ -84,7 +84,7 @@ def move_assumptions(
     # Only a drain lets spread constraints with `fallbackCriteria` become soft.
     yield from of_new_pods(snapshot, pods, fall_back=drain)
     namespaces = {pod.namespace for pod in pods}
-    pending = [pod for pod in snapshot.pods if not (pod.spec.node_name or pod.is_terminal)]
+    pending = snapshot.pending_pods
     ignored_pending = [] if admit else [pod.key for pod in pending if not pod.status.nominated_node_name]
     names_by_assumption = {
         "the replacements of ready pods become ready, and other pods keep their health": (

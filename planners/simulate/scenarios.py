@@ -84,7 +84,7 @@ def simulated_summary(
 
 def scenario_conditions(scenario: Scenario) -> tuple[VerdictCondition, ...]:
     """Return what is not modelled and could change a scenario's outcome. A cause may appear twice."""
-    pending = [pod for pod in scenario.snapshot.pods if not pod.spec.node_name and not pod.is_terminal]
+    pending = scenario.snapshot.pending_pods
     conditions = conditions_of(scenario.snapshot, ((pod, None) for pod in pending), ())
     conditions = tuple(item for item in conditions if item.cause != CLAIMS_NOT_CREATED)  # it creates them
     actions = [event.action for event in scenario.events]

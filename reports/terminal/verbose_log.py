@@ -23,7 +23,7 @@ def describe_input(snapshot: Snapshot) -> str:
     objects = [item for part in parts if isinstance(part, tuple) for item in part]
     kinds = Counter(item.kind for item in objects if isinstance(item, KubeObject))
     counts = ", ".join(f"{number} {kind}" for kind, number in kinds.items()) or "nothing"
-    pending = sum(not pod.spec.node_name and not pod.is_terminal for pod in snapshot.pods)
+    pending = len(snapshot.pending_pods)
     return f"{snapshot.name}: read {counts}; {count(pending, 'pod')} without a node"
 
 
