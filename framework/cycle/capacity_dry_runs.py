@@ -75,6 +75,10 @@ class DryRunInputs(NamedTuple):
         """Return the shortages that remain once all lower-priority pods are gone."""
         return self.fit.shortages(self.requests, self.victims.max_free.of(self.state, self.i))
 
+    def fitting(self, among: Bools) -> Bools:
+        """Return those nodes of a mask on which no shortage remains."""
+        return self.fit.fitting(self.requests, self.victims.max_free.of(self.state, self.i), among)
+
 
 class CapacityDryRuns:
     """The dry runs of one preemptor on some nodes (int64[K], at least one).

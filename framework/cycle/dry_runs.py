@@ -22,7 +22,6 @@ from ..definitions import names
 from ..definitions.arrays import Bools, Ints, distinct
 from ..definitions.status import Code, Status
 from ..plugins.base import FilterPlugin, NodeCapacity, Scope
-from ..plugins.node_resources_fit import any_shortage
 from .capacity_dry_runs import DryRunInputs
 from .group_victims import nodes_with_atomic_groups
 from .nominated_pods import UNKNOWN
@@ -68,7 +67,7 @@ def screen(
     inputs = inputs_of(framework, state, i, pdb_tracker)
     if inputs is None or not has_verdicts_in_bulk(result.cycle_state):
         return Screening(nodes, special=nodes)
-    promising = nodes & inputs.victims.has_pods & ~any_shortage(inputs.shortages())
+    promising = inputs.fitting(nodes & inputs.victims.has_pods)
     special = np.zeros(len(nodes), dtype=np.bool_)
     if not np.count_nonzero(promising):
         return Screening(promising, special, inputs)

@@ -11,7 +11,6 @@ import numpy as np
 from ...models.extensions import ACTIVE
 from ..dra.extended import device_backed_resources
 from ..plugins.base import Scope
-from ..plugins.node_resources_fit import any_shortage
 from .dry_runs import inputs_of
 
 if TYPE_CHECKING:
@@ -35,7 +34,7 @@ def is_hopeless(framework: "Framework", state: "State", i: int, pdb_tracker: "Pd
     if (inputs := inputs_of(framework, state, i, pdb_tracker)) is None:
         return False
     # A group that is evicted as a whole can only keep some of the lower-priority pods on their nodes.
-    nodes = framework.statically_passing(i) & ~any_shortage(inputs.shortages())
+    nodes = inputs.fitting(framework.statically_passing(i))
     if not np.count_nonzero(nodes):
         return True
     for plugin, data in framework.pre_filter(state, i).active_filters:

@@ -426,7 +426,7 @@ class Framework:
         if state.nominated and np.count_nonzero(passed):
             for plugin, data in cycle.active_filters:
                 if isinstance(plugin, NodeResourcesFit):
-                    plugin.exclude_reserved_nodes(data, state, i, passed)
+                    passed = plugin.fitting(data, plugin.free_capacity(state, i), passed)
                 elif (nominees := self._relevant_nominees(plugin, data, state, i)) is not None:
                     none_rejected = np.zeros(len(passed), dtype=np.uint8)
                     passed = passed & (verdicts_after(plugin, data, state, i, none_rejected, nominees) == 0)

@@ -4,8 +4,9 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from .dry_runs import cheapest_node, update_dry_runs
+from .free_capacity import exclude_short_nodes, update_free_capacity
 from .group_reprieve import reprieve_units
-from .node_ranks import exclude_reserved_nodes, rank_nodes
+from .node_ranks import rank_nodes
 from .spread_choice import best_node_with_spread
 
 if TYPE_CHECKING:
@@ -19,7 +20,8 @@ class Loops(NamedTuple):
     """The entry point of each loop."""
 
     rank_nodes: Callable[..., None]
-    exclude_reserved_nodes: Callable[..., None]
+    exclude_short_nodes: Callable[..., None]
+    update_free_capacity: Callable[..., None]
     best_node_with_spread: Callable[..., int]
     update_dry_runs: Callable[..., None]
     cheapest_node: Callable[..., int]
@@ -27,7 +29,13 @@ class Loops(NamedTuple):
 
 
 INTERPRETED: Final = Loops(
-    rank_nodes, exclude_reserved_nodes, best_node_with_spread, update_dry_runs, cheapest_node, reprieve_units
+    rank_nodes,
+    exclude_short_nodes,
+    update_free_capacity,
+    best_node_with_spread,
+    update_dry_runs,
+    cheapest_node,
+    reprieve_units,
 )
 
 _installed: list[Loops] = []

@@ -98,26 +98,6 @@ def node_points(
     return fit_weight * fit_score + balance_weight * evenness
 
 
-def exclude_reserved_nodes(
-    passed: Bools,
-    allocatable: Table,
-    allowed_pods: Ints,
-    requested: Table,
-    pod_count: Ints,
-    nominated_usage: Table,
-    nominated_count: Ints,
-    demands: Table,
-) -> None:
-    """Clear the nodes of a mask on which a pod that fits now does not fit beside the nominated pods."""
-    for n in range(len(passed)):
-        if nominated_count[n] and passed[n]:
-            passes = pod_count[n] + nominated_count[n] < allowed_pods[n]
-            for k in range(len(demands)):
-                r = demands[k, RESOURCE]
-                passes &= demands[k, AMOUNT] <= allocatable[r, n] - requested[r, n] - nominated_usage[r, n]
-            passed[n] = passes
-
-
 def _fit_score(
     n: int, allocatable: Table, requested: Table, nonzero: Table, fit: Table, strategy: int, shape: Ints
 ) -> int:

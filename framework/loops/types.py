@@ -6,6 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 Table: TypeAlias = NDArray[np.int64]
+DenseTable: TypeAlias = NDArray[np.int64]
 BoolTable: TypeAlias = NDArray[np.bool_]
 DomainIds: TypeAlias = NDArray[np.int32]
 
@@ -13,6 +14,7 @@ SAMPLE_BY_TYPE: Final[dict[str, Any]] = {
     "Ints": np.zeros(0, dtype=np.int64),
     "Bools": np.zeros(0, dtype=np.bool_),
     "Table": np.zeros((2, 4), dtype=np.int64)[:, ::2],  # strided, so that a loop accepts every layout
+    "DenseTable": np.zeros((2, 2), dtype=np.int64),  # contiguous, so that a loop over a row is vectorised
     "BoolTable": np.zeros((2, 2), dtype=np.bool_),
     "DomainIds": np.zeros(0, dtype=np.int32),
 }

@@ -102,6 +102,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         self._scored: dict[tuple[int, ...], ScoredResources] = {}
         self._reasons = [f"Insufficient {name}" for name in cluster.resources]
         self._smallest = [int(row.min()) if row.size else 0 for row in cluster.allocatable]
+        self._all_nodes: Bools = np.ones(cluster.n_nodes, dtype=np.bool_)
         self._free = FreeCapacity()
         self._free_by_priority: dict[int, FreeCapacity] = {}
         self._served = {cluster.resource_index[name] for name in mapped_resources(cluster)}
@@ -137,25 +138,15 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
     def passing(self, data: ResourceRequests, state: "State", i: int) -> Bools:
         """Return the nodes that have no shortage."""
-        return ~any_shortage(self.shortages(data, self.free_capacity(state)))
+        return self.fitting(data, self.free_capacity(state), self._all_nodes)
 
-    def exclude_reserved_nodes(self, data: ResourceRequests, state: "State", i: int, passed: Bools) -> None:
-        """Clear the nodes of a mask, which all pass now, that lack capacity beside pod i's competitors."""
-        cluster = self.cluster
-        if (loops := loops_for(cluster)) is None or any(data.served_by_devices):
-            passed &= ~any_shortage(self.shortages(data, self.free_capacity(state, i)))
-            return
-        competitors = state.nominations.competing_usage(i)
-        loops.exclude_reserved_nodes(
-            passed,
-            cluster.allocatable,
-            cluster.allowed_pods,
-            state.requested,
-            state.pod_count,
-            competitors.usage,
-            competitors.count,
-            data.table,
-        )
+    def fitting(self, data: ResourceRequests, free: Amounts, among: Bools) -> Bools:
+        """Return those nodes of a mask that have no shortage, given the `free` capacity of all nodes."""
+        if (loops := loops_for(self.cluster)) is None or any(data.served_by_devices):
+            return among & ~any_shortage(self.shortages(data, free))
+        passed = among.copy()
+        loops.exclude_short_nodes(passed, free, data.table)
+        return passed
 
     def free_capacity(self, state: "State", i: int | None = None) -> Amounts:
         """Return `FreeCapacity.of` a state; without a pod, nominations are ignored."""

@@ -10,7 +10,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..definitions.arrays import Ints
+from ..loops.active import loops_for
+from ..loops.free_capacity import update_free_capacity
 from .dirty_nodes import NEVER
+from .nominations import NominatedUsage
 
 if TYPE_CHECKING:
     from .state import State
@@ -20,6 +23,11 @@ POD_SLOTS: Final = -1
 
 _NODES_PER_COLUMN: Final = 500
 """Computing one column by itself takes as long as this many in bulk."""
+
+_NODES_PER_COMPILED_COLUMN: Final = 20
+"""Likewise with the compiled loop."""
+
+_NOBODY: Final = NominatedUsage(np.zeros((0, 0), dtype=np.int64), np.zeros(0, dtype=np.int64))
 
 
 def free_on(state: "State", nodes: Ints | slice) -> NDArray[Any]:
@@ -56,12 +64,12 @@ class FreeCapacity:
         changed = pods.since(self._pods_moment)
         nominated = [] if i is None else nominations.since(self._nominations_moment)
         self._pods_moment, self._nominations_moment = pods.moment, nominations.moment
-        nodes = None if changed is None or nominated is None else {*changed, *nominated}
-        if nodes is None or (len(nodes) - 1) * _NODES_PER_COLUMN > state.cluster.n_nodes:
+        nodes = None if changed is None or nominated is None else [*{*changed, *nominated}]
+        ratio = _NODES_PER_COMPILED_COLUMN if loops_for(state.cluster) else _NODES_PER_COLUMN
+        if nodes is None or (len(nodes) - 1) * ratio > state.cluster.n_nodes:
             self._table = self._computed(state, i)
-        else:
-            for n in nodes:
-                self._compute_column(state, i, n)
+        elif nodes:
+            self._update(state, i, nodes)
         return self._table
 
     def _computed(self, state: "State", i: int | None) -> NDArray[Any]:
@@ -74,16 +82,18 @@ class FreeCapacity:
             free += self._freed
         return free
 
-    def _compute_column(self, state: "State", i: int | None, n: int) -> None:
-        cluster = state.cluster
-        resources = cluster.allocatable[:, n] - state.requested[:, n]
-        slots = cluster.allowed_pods.item(n) - state.pod_count.item(n)
-        if i is not None and state.nominated:
-            competitors = state.nominations.competing_usage(i)
-            resources -= competitors.usage[:, n]
-            slots -= competitors.count.item(n)
-        if self._freed is not None:
-            resources += self._freed[:POD_SLOTS, n]
-            slots += self._freed.item(POD_SLOTS, n)
-        self._table[:POD_SLOTS, n] = resources
-        self._table[POD_SLOTS, n] = slots
+    def _update(self, state: "State", i: int | None, nodes: list[int]) -> None:
+        """Compute the columns of some nodes."""
+        cluster, loops = state.cluster, loops_for(state.cluster)
+        competitors = state.nominations.competing_usage(i) if i is not None and state.nominated else _NOBODY
+        (loops.update_free_capacity if loops else update_free_capacity)(
+            np.array(nodes, dtype=np.int64),
+            self._table,
+            cluster.allocatable,
+            cluster.allowed_pods,
+            state.requested,
+            state.pod_count,
+            competitors.usage,
+            competitors.count,
+            _NOBODY.usage if self._freed is None else self._freed,
+        )
