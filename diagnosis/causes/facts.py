@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, Unpack, cast
 
+from ...models.kubernetes.base import copy_with
 from ...models.pending import Fact
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ class RootCause(NamedTuple):
 
     def with_facts(self, *further: Fact) -> RootCause:
         """Return it with more facts in `also`."""
-        return self._replace(fact=self.fact.model_copy(update={"also": (*self.fact.also, *further)}))
+        return RootCause(self.kind, copy_with(self.fact, also=(*self.fact.also, *further)))
 
 
 def fact(

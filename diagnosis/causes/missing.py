@@ -95,7 +95,9 @@ def missing_topology_label(cluster: Cluster, keys: Mapping[str, str], nodes: Boo
 
 def unlabelled_nodes(cluster: Cluster, key: str, nodes: Bools) -> Fact | None:
     """Name those of some nodes that lack a topology key."""
-    numbers = (nodes & ~cluster.domains(key).present).nonzero()[0]
+    if (domains := cluster.domains(key)).covers_all_nodes:
+        return None
+    numbers = (nodes & ~domains.present).nonzero()[0]
     hosts = [cluster.node_names[n] for n in numbers[:MAX_NAMES]]
     return fact("partly-labelled", *hosts, count=len(numbers), key=key) if hosts else None
 

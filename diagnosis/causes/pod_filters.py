@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
-from ...framework.index.caches import Dependency, cached
+from ...framework.index.caches import Dependency, cached, recently_used
 from ...framework.plugins import FACTORIES
 from ...framework.plugins.base import StaticFilter
 from ...framework.plugins.pod_topology_spread import PodTopologySpread
@@ -16,13 +16,13 @@ from .claims import tie_of
 from .lift import NOTHING
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable
+    from collections.abc import Container, Hashable, Iterable
 
     from ...framework.cycle.cycle_state import CycleState
     from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
     from ...framework.index.shortfalls import Shortfall
-    from ...framework.plugins.base import FilterPlugin
+    from ...framework.plugins.base import FilterPlugin, Verdicts
     from ...framework.state.state import State
     from .lift import Lift
 
@@ -38,6 +38,7 @@ _OTHER_STATIC_FILTERS: Final = tuple(
 PERMANENT_FILTERS: Final = (*VOLUME_FILTERS, *_OTHER_STATIC_FILTERS, *TAINT_FILTERS)
 _ORDER: Final = (*PERMANENT_FILTERS, names.NODE_RESOURCES_FIT)
 CAPACITY_FILTERS: Final = (names.NODE_RESOURCES_FIT, names.DYNAMIC_RESOURCES)
+_MAX_STATIC_NODES: Final = 128
 
 
 class PodFilters:
@@ -51,35 +52,47 @@ class PodFilters:
         Those of `PERMANENT_FILTERS`, and the others.
     rules : list of FilterPlugin
         The transient ones that are not about capacity.
-    among : bool[N]
-        The nodes to consider. For the replacement of a moved pod, those that are not being emptied.
     suitable, eligible : bool[N]
-        Those of them that pass the permanent filters other than `TAINT_FILTERS`, and those that pass all.
+        The nodes of `among` that pass the permanent filters but `TAINT_FILTERS`, and those that pass all.
     tie : Tie or None
         The shared claims that confine the pod. No node outside them is `suitable`.
     """
 
     def __init__(
-        self, state: State, pod: int, cycle: CycleState, among: Bools | None = None, lift: Lift = NOTHING
+        self,
+        state: State,
+        pod: int,
+        cycle: CycleState,
+        among: Bools | None = None,
+        lift: Lift = NOTHING,
+        passing: dict[FilterPlugin, Bools] | None = None,
     ) -> None:
-        self.state, self.pod, self.lift, self._cycle = state, pod, lift, cycle
+        self.state, self.pod, self.lift, self._cycle, self._among = state, pod, lift, cycle, among
         self.data = {plugin: data for plugin, data in cycle.active_filters if plugin.name not in lift.filters}
         for plugin in list(self.data) if lift.fallbacks or lift.min_domains else ():
             if isinstance(plugin, PodTopologySpread):
                 data = self.data.pop(plugin)
                 if data := plugin.relaxed(data, pod, fallbacks=lift.fallbacks, min_domains=lift.min_domains):
                     self.data[plugin] = data
-        self.names, self.permanent, self.transient = _order_of(state.cluster, tuple(self.data))
-        self.rules = [plugin for plugin in self.transient if plugin.name not in CAPACITY_FILTERS]
-        self._passing: dict[FilterPlugin, Bools] = {}
-        self.among = np.ones(state.cluster.n_nodes, dtype=np.bool_) if among is None else among
+        order = _order_of(state.cluster, tuple(self.data))
+        self.names, self.permanent, self.transient, self.rules, static = order
+        self._passing = {} if passing is None else passing
         self.tie = tie_of(state, pod) if names.DYNAMIC_RESOURCES in self.names else None
-        nodes = self.among if cycle.excluded_nodes is None else self.among & ~cycle.excluded_nodes
-        self.suitable = self.eligible = nodes & self.tie.nodes if self.tie else nodes
+        by_static, tolerated, _ = _static_nodes(state.cluster, static, [self.data[each] for each in static])
+        nodes = by_static if among is None else by_static & among
+        if cycle.excluded_nodes is not None:
+            nodes = nodes & ~cycle.excluded_nodes
+        if self.tie:
+            nodes = nodes & self.tie.nodes
         for plugin in self.permanent:
-            self.eligible = self.passing(plugin, self.eligible)
-            if plugin.name not in TAINT_FILTERS:
-                self.suitable = self.eligible
+            if plugin not in static:
+                nodes = self.passing(plugin, nodes)
+        self.suitable, self.eligible = nodes, nodes & tolerated
+
+    @property
+    def among(self) -> Bools:
+        """The nodes to consider. For the replacement of a moved pod, those that are not being emptied."""
+        return np.ones(self.state.cluster.n_nodes, dtype=np.bool_) if self._among is None else self._among
 
     def passing(self, plugin: FilterPlugin, nodes: Bools) -> Bools:
         """Return those of some nodes that pass a filter."""
@@ -91,13 +104,17 @@ class PodFilters:
         return nodes & self._passing[plugin]
 
     def lifted(self, lift: Lift) -> PodFilters:
-        """Return the same pod's filters with another lift."""
-        return PodFilters(self.state, self.pod, self._cycle, self.among, lift)
+        """Return the same pod's filters with another lift. A filter whose data stays does not run again."""
+        if lift == self.lift:
+            return self
+        has_equal_data = (lift.fallbacks, lift.min_domains) == (self.lift.fallbacks, self.lift.min_domains)
+        passing = self._passing if has_equal_data else None
+        return PodFilters(self.state, self.pod, self._cycle, self._among, lift, passing)
 
-    def feasible(self) -> Bools:
-        """Return the nodes that pass all filters."""
-        plugin, nodes = self.narrow(self.transient, self.eligible)
-        return nodes & (plugin is None)
+    def feasible(self, nodes: Bools | None = None) -> Bools:
+        """Return those of some nodes, by default the `eligible` ones, that pass all transient filters."""
+        plugin, nodes = self.narrow(self.transient, self.eligible if nodes is None else nodes)
+        return nodes if plugin is None else np.zeros(len(nodes), dtype=np.bool_)
 
     def narrow(self, plugins: Iterable[FilterPlugin], nodes: Bools) -> tuple[FilterPlugin | None, Bools]:
         """Apply filters in turn. Return any that removes the last of some nodes, and the nodes before it."""
@@ -115,10 +132,11 @@ class PodFilters:
         That is a rule that alone rejects them all, since no free capacity would help. Next comes a filter
         without which a node passes. Capacity is never blamed if the rules together reject all nodes.
         """
-        plugins = [each for each in self.transient if only is None or each.name in only]
-        rules = [each for each in self.rules if each in plugins]
+        plugins, rules = self.transient, self.rules
+        if only is not None:
+            plugins, rules = ([each for each in some if each.name in only] for some in (plugins, rules))
         for plugin in rules:
-            if not self.passing(plugin, nodes).any():
+            if not np.count_nonzero(self.passing(plugin, nodes)):
                 return plugin, nodes
         last, reaching = self.narrow(plugins, nodes)
         if last is None or not rules:
@@ -146,25 +164,56 @@ def filters_of(state: State, i: int, among: Bools | None = None, lift: Lift = NO
     return PodFilters(state, i, cycle, among, lift) if cycle.rejected is None else None
 
 
-def feasible_nodes(state: State, i: int, among: Bools | None, lift: Lift) -> Bools:
-    """Return the nodes to which pod i may be bound, if some rules are lifted."""
-    filters = filters_of(state, i, among, lift)
-    if filters is None or framework_for(state.cluster, i).binding_error(state, i) is not None:
-        return np.zeros(state.cluster.n_nodes, dtype=np.bool_)
-    return filters.feasible()
-
-
 def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
     """Return the sort key of a filter: cheap ones before expensive ones, and then by `_ORDER`."""
     is_expensive = plugin.skips_rejected_nodes  # it runs only on the nodes that the others let pass
     return is_expensive, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
 
 
+class _Order(NamedTuple):
+    """Some filters as in `PodFilters`. The `static` ones are permanent, and their data are their verdicts."""
+
+    names: set[str]
+    permanent: list[FilterPlugin]
+    transient: list[FilterPlugin]
+    rules: list[FilterPlugin]
+    static: tuple[FilterPlugin, ...]
+
+
 @cached(Dependency.NODES | Dependency.SNAPSHOT)
-def _order_of(
-    cluster: Cluster, plugins: tuple[FilterPlugin, ...]
-) -> tuple[set[str], list[FilterPlugin], list[FilterPlugin]]:
-    """Return the names of some filters, and the permanent and the transient ones in order."""
+def _order_of(cluster: Cluster, plugins: tuple[FilterPlugin, ...]) -> _Order:
     ordered = sorted(plugins, key=_rank)
     permanent = [plugin for plugin in ordered if plugin.name in PERMANENT_FILTERS]
-    return {plugin.name for plugin in plugins}, permanent, [each for each in ordered if each not in permanent]
+    transient = [plugin for plugin in ordered if plugin not in permanent]
+    rules = [plugin for plugin in transient if plugin.name not in CAPACITY_FILTERS]
+    static = tuple(plugin for plugin in permanent if isinstance(plugin, StaticFilter))
+    return _Order({plugin.name for plugin in plugins}, permanent, transient, rules, static)
+
+
+class _StaticNodes(NamedTuple):
+    """The nodes that pass some static filters but `TAINT_FILTERS`, and the nodes that pass those."""
+
+    suitable: Bools
+    tolerated: Bools
+    verdicts: list[Verdicts]  # holding these keeps their ids valid
+
+
+def _static_nodes(
+    cluster: Cluster, plugins: tuple[FilterPlugin, ...], verdicts: list[Verdicts]
+) -> _StaticNodes:
+    """Combine the verdicts of some static filters. Many classes of pods share these arrays."""
+
+    def combine() -> _StaticNodes:
+        suitable, tolerated = np.ones((2, cluster.n_nodes), dtype=np.bool_)
+        for plugin, by_node in zip(plugins, verdicts, strict=True):
+            nodes = tolerated if plugin.name in TAINT_FILTERS else suitable
+            nodes &= by_node == 0
+        return _StaticNodes(suitable, tolerated, verdicts)
+
+    key = plugins, *map(id, verdicts)
+    return recently_used(_recent_static_nodes(cluster), key, combine, _MAX_STATIC_NODES)
+
+
+@cached(Dependency.NODES | Dependency.TAINTS | Dependency.SNAPSHOT)
+def _recent_static_nodes(cluster: Cluster) -> dict[Hashable, _StaticNodes]:
+    return {}

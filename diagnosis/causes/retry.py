@@ -10,6 +10,7 @@ import numpy as np
 
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.reprieve_order import protected
+from ...framework.cycle.runtime import framework_for
 from ...framework.index.caches import recently_used
 from ...framework.plugins.base import DomainFilter
 from ...framework.rules.groups import group_of
@@ -17,8 +18,8 @@ from ...framework.rules.queue_preemption import pods_with_queue_class, queue_cla
 from ...models.kubernetes.queueing import UNQUEUED
 from ...runtime.deadline import NEVER
 from .gang_start import GangStart, shape_of
-from .lift import Lift
-from .pod_filters import feasible_nodes, filters_of
+from .lift import NOTHING, Lift
+from .pod_filters import filters_of
 from .retry_budget import RetryBudget
 
 if TYPE_CHECKING:
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from .pod_filters import PodFilters
 
 _MAX_STATES: Final = 32
+_MAX_FILTERS: Final = 8
 _MAX_FORKS: Final = 50
 
 
@@ -50,6 +52,14 @@ class Retry:
         self._sorted: dict[frozenset[int], Ints] = {}
         self._shapes: dict[int, Hashable] = {}
         self._starts: dict[Hashable, bool] = {}
+        self._filters: dict[tuple[int, int], PodFilters | None] = {}  # by pod and state version
+
+    def filters(self, i: int, state: State, lift: Lift = NOTHING) -> PodFilters | None:
+        """Return pod i's filters in its state or one `without` some pods. Retries share their verdicts."""
+        plain = recently_used(
+            self._filters, (i, state.version), lambda: filters_of(state, i, self.among), _MAX_FILTERS
+        )
+        return plain and plain.lifted(lift)
 
     def nodes_alone(self, i: int, lift: Lift) -> Bools:
         """Return nodes that take pod i, regardless of its group.
@@ -57,12 +67,19 @@ class Retry:
         A single pod preempts only on its own node, so pods elsewhere still count for spread and affinity.
         """
         self.budget.spend_on_filters()
-        after = self.without(lift.gone)
+        after, in_place = self.without(lift.gone), lift._replace(gone=frozenset())
         is_local = lift.gone and group_of(self.cluster, i) is None
-        filters = filters_of(self.state, i, self.among, lift) if is_local else None
+        filters = self.filters(i, self.state, in_place) if is_local else None
         across = [each for each in filters.rules if isinstance(each, DomainFilter)] if filters else []
-        others = lift._replace(filters=lift.filters.union(each.name for each in across))
-        nodes = feasible_nodes(after, i, self.among, others)
+        others = (
+            in_place._replace(filters=lift.filters.union(each.name for each in across))
+            if across
+            else in_place
+        )
+        rest = self.filters(i, after, others)
+        if rest is None or framework_for(self.cluster, i).binding_error(after, i) is not None:
+            return np.zeros(self.cluster.n_nodes, dtype=np.bool_)
+        nodes = rest.feasible()
         for plugin in across:
             assert filters is not None
             passing = filters.passing(plugin, nodes)
@@ -72,7 +89,7 @@ class Retry:
     def _passing_after(self, filters: PodFilters, plugin: FilterPlugin, nodes: Bools, after: State) -> Bools:
         """Return some of the `nodes` that pass a filter once they alone have changed as in another state."""
         state, data, passing = self.state, filters.data[plugin], np.zeros_like(nodes)
-        if nodes.any() and (concerned := plugin.concerned(data)) is not None:
+        if np.count_nonzero(nodes) and (concerned := plugin.concerned(data)) is not None:
             self.budget.spend_on_copy()
             hosts = state.node_of[concerned][after.node_of[concerned] < 0]
             for n in np.intersect1d(hosts, np.flatnonzero(nodes))[:_MAX_FORKS].tolist():
@@ -86,7 +103,7 @@ class Retry:
     def nodes(self, i: int, lift: Lift) -> Bools:
         """Return the nodes that take pod i; none unless its group can start."""
         nodes = self.nodes_alone(i, lift)
-        if not nodes.any() or (group := group_of(self.cluster, i)) is None:
+        if not np.count_nonzero(nodes) or (group := group_of(self.cluster, i)) is None:
             return nodes
         if group.index not in self._shapes:
             self._shapes[group.index] = shape_of(self.state, group)
@@ -99,7 +116,7 @@ class Retry:
 
     def fits(self, i: int, lift: Lift) -> bool:
         """Whether pod i gets a node, and its group starts."""
-        return bool(self.nodes(i, lift).any())
+        return bool(np.count_nonzero(self.nodes(i, lift)))
 
     def helps(self, i: int, lift: Lift) -> bool:
         """Whether pod i then fits as it is, or by a preemption that does not suffice now."""

@@ -79,7 +79,7 @@ def root_cause(cluster: Cluster, state: State, i: int, retry: Retry | None = Non
         unbound = unbound_claims(cluster, i, IMMEDIATE) if rejection.message == IMMEDIATE else None
         unusable = unbound or next(unusable_objects(cluster, i), None)
         return RootCause("rejected", unusable or fact("message", rejection.message))
-    filters = PodFilters(state, i, cycle, retry.among)
+    filters = retry.filters(i, state) or PodFilters(state, i, cycle, retry.among)  # a quota may reject it
     if names.DYNAMIC_RESOURCES in filters.names and (request := unmatched_device_request(cluster, i)):
         return RootCause("rejected", request)
     if exceeded := quota_causes(cluster, state, i):
@@ -238,8 +238,10 @@ def _unmatched(filters: PodFilters, plugin: FilterPlugin, nodes: Bools) -> Fact:
 
 def _immediate_class(cluster: Cluster, i: int) -> list[Fact]:
     """Return the fact, if any, that a StorageClass chose the zone of one of a pod's volumes."""
+    if not (locations := locations_of(cluster, i)):
+        return []
     classes = storage_of(cluster).classes
-    used = (classes.get(class_of_volume(e.volume)) for e in locations_of(cluster, i) if not e.is_node)
+    used = (classes.get(class_of_volume(e.volume)) for e in locations if not e.is_node)
     dynamic = (each for each in used if each and each.provisioner != NO_PROVISIONER)
     immediate = [each.name for each in dynamic if each.volume_binding_mode == "Immediate"]
     return [fact("immediate-class", name) for name in immediate[:1]]

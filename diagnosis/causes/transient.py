@@ -19,7 +19,7 @@ from .missing import (
     unlabelled_nodes,
     unmet_fallback,
 )
-from .pod_filters import CAPACITY_FILTERS, PodFilters, filters_of
+from .pod_filters import CAPACITY_FILTERS, PodFilters
 from .retry_budget import BudgetSpentError
 from .scopes import names_its_node, scope_of
 from .shortages import shortage
@@ -78,10 +78,10 @@ def transient_cause(filters: PodFilters, retry: Retry) -> RootCause | None:
 def _behind(filters: PodFilters, retry: Retry, rule: FilterPlugin) -> Fact | None:
     """Return the next cause if lifting a rule does not suffice, even with preemption."""
     rest = filters.lifted(Lift(filters=filters.lift.filters | {rule.name}))
-    if rest.feasible().any():
+    if np.count_nonzero(rest.feasible()):
         return None
     gone = retry.victims_of(filters.pod)
-    if gone and retry.nodes_alone(filters.pod, rest.lift._replace(gone=gone)).any():
+    if gone and np.count_nonzero(retry.nodes_alone(filters.pod, rest.lift._replace(gone=gone))):
         return None
     further = transient_cause(rest, retry)
     return further and fact("further-cause", also=[further.fact])
@@ -93,7 +93,7 @@ def _after_preemption(filters: PodFilters, retry: Retry) -> Fact | None:
     if filters.lift.filters or not (gone := retry.victims_of(i)):
         return None
     retry.budget.spend_on_filters()
-    if (after := filters_of(retry.without(gone), i)) is None:
+    if (after := retry.filters(i, retry.without(gone))) is None:
         return None
     rule, nodes = after.last_transient(after.eligible)
     if rule is None or rule not in after.rules or not retry.helps(i, Lift(filters=frozenset({rule.name}))):
@@ -125,13 +125,15 @@ def _filter_cause(filters: PodFilters, retry: Retry, plugin: FilterPlugin, nodes
     if plugin.name == names.DYNAMIC_RESOURCES:
         too_few = fact("devices", requested_devices(state, i), scope=scope)
         return RootCause("capacity", unmet_constraint(state, i, nodes) or too_few)
-    n_labels = sum((cluster.domains(key).present for key in partial_keys), start=np.ones(len(nodes)))
-    _, shortfalls = filters.rejection(plugin, int((nodes * n_labels).argmax()))
+    n_labels = sum((nodes & cluster.domains(key).present for key in partial_keys), start=nodes.view(np.uint8))
+    _, shortfalls = filters.rejection(plugin, int(n_labels.argmax()))
     if plugin.name not in _CONSTRAINTS or not shortfalls:
         return RootCause("constraint", fact("other-filter", scope=scope, subject=plugin.name))
     shortfall = max(shortfalls, key=lambda each: "minDomains" in each.facts)
     numbers = dict(shortfall.facts)
-    if "minDomains" in numbers and not filters.lifted(Lift(min_domains=True)).passing(plugin, nodes).any():
+    if "minDomains" in numbers and not np.count_nonzero(
+        filters.lifted(Lift(min_domains=True)).passing(plugin, nodes)
+    ):
         del numbers["minDomains"]  # the skew is too large in any case
     special = (rule for key in numbers if (rule := _SPECIAL_CONSTRAINTS.get((plugin.name, key))))
     rule = next(special, _CONSTRAINTS[plugin.name])

@@ -28,6 +28,7 @@ from .facts import fact
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
+    from ...models.fact_rules import FactRule
     from ...models.kubernetes.node import Taint
     from ...models.pending import Fact
     from .pod_filters import PodFilters
@@ -54,27 +55,31 @@ def unreserved_with_issues(cluster: Cluster, i: int) -> Bools:
 
 
 def _with_issues(filters: PodFilters) -> Bools:
-    nodes = filters.suitable & ~filters.eligible
-    return nodes & unreserved_with_issues(filters.state.cluster, filters.pod) if nodes.any() else nodes
+    nodes = filters.suitable ^ filters.eligible
+    cluster = filters.state.cluster
+    return nodes & unreserved_with_issues(cluster, filters.pod) if np.count_nonzero(nodes) else nodes
 
 
 def fitting_but_for_issues(filters: PodFilters) -> Bools:
     """Return the nodes that reject a pod only because of their issues."""
-    nodes = _with_issues(filters)
-    plugin, nodes = filters.last_transient(nodes) if nodes.any() else (None, nodes)
-    return nodes & (plugin is None)
+    return filters.feasible(_with_issues(filters))
 
 
 def lost_capacity(filters: PodFilters) -> tuple[Fact, ...]:
     """Name the nodes `fitting_but_for_issues`, or else those that are down, whose pods cannot end."""
     cluster = filters.state.cluster
-    if not (nodes := _with_issues(filters)).any():
+    if not np.count_nonzero(nodes := _with_issues(filters)):
         return ()
-    if (fitting := fitting_but_for_issues(filters)).any():
-        return (fact("would-fit", also=issue_facts(cluster, fitting)),)
+    if np.count_nonzero(fitting := filters.feasible(nodes)):
+        return (_about_issues(cluster, "would-fit", fitting),)
     is_large = (cluster.allocatable >= np.array(cluster.pods[filters.pod].request)[:, None]).all(axis=0)
     down = nodes & _down(cluster) & is_large
-    return (fact("lost-nodes", also=issue_facts(cluster, down)),) if down.any() else ()
+    return (_about_issues(cluster, "lost-nodes", down),) if down.any() else ()
+
+
+@cached(Dependency.STRUCTURE, key=lambda _cluster, rule, nodes: (rule, np.packbits(nodes).tobytes()))
+def _about_issues(cluster: Cluster, rule: FactRule, nodes: Bools) -> Fact:
+    return fact(rule, also=issue_facts(cluster, nodes))
 
 
 @cached(Dependency.NODES | Dependency.TAINTS)
