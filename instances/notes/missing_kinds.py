@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 
 _NOT_FOUND: Final = "each is treated as missing"
 _STORAGE_KINDS: Final = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
+_DEVICE_KINDS: Final = ("ResourceClaim", "ResourceClaimTemplate", "DeviceClass", "ResourceSlice")
+_GROUP_KINDS: Final = ("PodGroup", "CompositePodGroup", "Workload")
 
 OWNERS: Final = tuple(kind for kind, row in BUILT_IN_KINDS.items() if not row.revision_label)
 """Kinds of workloads that pods belong to."""
@@ -73,8 +75,7 @@ def _objects(snapshot: Snapshot, exempt: Collection[str]) -> Iterator[str]:
         ("Namespace", snapshot.namespaces, selects_namespaces, "no namespaceSelector matches"),
     )
     for kind, objects, concerns, consequence in rows:
-        pods = references.with_volumes if kind in _STORAGE_KINDS else references.with_others
-        if not objects and kind not in exempt and (n_pods := sum(map(concerns, pods))):
+        if not objects and kind not in exempt and (n_pods := sum(map(concerns, references.candidates[kind]))):
             yield _line(kind, n_pods, consequence)
 
 
@@ -112,22 +113,29 @@ class _PodReferences:
 
     Attributes
     ----------
-    with_volumes, with_others : list of Pod
-        The snapshot's unfinished pods that may depend on storage, and on any of the other kinds.
+    candidates : dict
+        For each kind, the snapshot's unfinished pods that may depend on it.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
-        self.with_volumes: list[Pod] = []
-        self.with_others: list[Pod] = []
+        with_volumes, with_claims, in_groups, with_affinity = [], [], [], []
         for pod in snapshot.pods:
             spec = pod.spec
             if spec.volumes and _has_storage(pod) and not pod.is_terminal:
-                self.with_volumes.append(pod)
-            has_claims = spec.resource_claims or pod.status.resource_claim_statuses
-            in_group = spec.scheduling_group or spec.workload_ref
-            if (has_claims or in_group or spec.affinity) and not pod.is_terminal:
-                self.with_others.append(pod)
+                with_volumes.append(pod)
+            if (spec.resource_claims or pod.status.resource_claim_statuses) and not pod.is_terminal:
+                with_claims.append(pod)
+            if (spec.scheduling_group or spec.workload_ref) and not pod.is_terminal:
+                in_groups.append(pod)
+            if spec.affinity and not pod.is_terminal:
+                with_affinity.append(pod)
+        self.candidates: dict[str, list[Pod]] = {
+            **dict.fromkeys(_STORAGE_KINDS, with_volumes),
+            **dict.fromkeys(_DEVICE_KINDS, with_claims),
+            **dict.fromkeys(_GROUP_KINDS, in_groups),
+            "Namespace": with_affinity,
+        }
         self._device_claims = {item.key: item for item in snapshot.resource_claims}
         self._templates = {item.key: item.spec.spec for item in snapshot.resource_claim_templates}
         # A release without composite groups ignores parent references.
