@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
-from ...framework.state.moves import Bind
 from ...framework.state.state import State
 from ..apply import apply_move, with_devices
 from ..device_allocations import chosen_devices
@@ -34,16 +33,18 @@ _MAX_REMOVALS: Final = 2_000
 
 def open_nodes(cluster: Cluster, plan: Plan) -> tuple[str, ...]:
     """Return the nodes that no step touches, and that can take none of the plan's pods at any step."""
-    moves = moves_of(cluster, plan)
     is_open = np.ones(cluster.n_nodes, dtype=np.bool_)
     last_binding: dict[int, tuple[int, int]] = {}  # class -> its last pod, and the number of that step
-    for number, move in enumerate(moves):
-        if isinstance(move, Bind):
-            is_open[move.node] = False
-            last_binding[cluster.pods[move.pod].cls] = move.pod, number
-    if not (0 < len(last_binding) <= _MAX_FILTER_RUNS and is_open.any()):
+    for number, step in enumerate(plan.steps):
+        if step.bind and step.node:
+            i = cluster.pod_index[step.bind]
+            is_open[cluster.node_index[step.node]] = False
+            last_binding[cluster.pods[i].cls] = i, number
+            if len(last_binding) > _MAX_FILTER_RUNS:
+                return ()
+    if not (last_binding and is_open.any()):
         return ()
-    steps = list(with_devices(cluster, moves, chosen_devices(cluster, plan)))
+    steps = list(with_devices(cluster, moves_of(cluster, plan), chosen_devices(cluster, plan)))
     step_by_pod = dict(last_binding.values())
     is_open &= ~_reachable(cluster, State.initial(cluster), steps, step_by_pod)
     preemptors = [i for i in step_by_pod if cluster.pods[i].pod.spec.preemption_policy != "Never"]
