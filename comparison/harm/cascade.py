@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 
 _MIN_CASCADE_SECONDS: Final = 1.0
 _CASCADE_SECONDS_PER_POD: Final = 3e-5  # for indexing the cluster again, before the first cycle
-_FIRST_VICTIMS: Final = 1024  # of many, these are recreated first, since one of them usually preempts
+_MANY_VICTIMS: Final = 1024
+_FIRST_VICTIMS: Final = 256  # of many, these are recreated first, since one of them usually preempts
 
 
 def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline: Deadline = NEVER) -> str:
@@ -61,7 +62,7 @@ def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline:
     if deadline.remaining > _CASCADE_SECONDS_PER_POD * len(snapshot.pods):
         with suppress(OutOfTime), deadline.enforced():
             first = partial(_first_cascade, preemptions, listener=deadline.enforcing())
-            preemption = (len(keys) > 2 * _FIRST_VICTIMS and first(keys[:_FIRST_VICTIMS])) or first(keys)
+            preemption = (len(keys) > _MANY_VICTIMS and first(keys[:_FIRST_VICTIMS])) or first(keys)
     return preemption
 
 
