@@ -21,7 +21,8 @@ node. A *moment* is a point in a log of changed nodes (`DirtyNodes`).
 """
 
 from collections.abc import Hashable, Iterable, Sequence
-from functools import partial
+from functools import partial, reduce
+from operator import or_
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 import numpy as np
@@ -246,12 +247,11 @@ class ClassView:
 
     def _filter_static(self, cycle_state: "CycleState", nodes: int | slice) -> None:
         """Run the static filters, which ignore other pods, on one node or a range."""
-        passes = True if cycle_state.excluded_nodes is None else ~cycle_state.excluded_nodes[nodes]
-        for plugin, verdicts in cycle_state.active_filters:
-            # The data of such a plugin is its verdict for every node.
-            if plugin.scope is Scope.NODE and np.count_nonzero(verdicts[nodes]):
-                passes &= verdicts[nodes] == 0
-        self._static_mask[nodes] = passes
+        # The data of such a plugin is its verdict for every node.
+        verdicts = [data[nodes] for plugin, data in cycle_state.active_filters if plugin.scope is Scope.NODE]
+        if cycle_state.excluded_nodes is not None:
+            verdicts.append(cycle_state.excluded_nodes[nodes])
+        self._static_mask[nodes] = np.logical_not(reduce(or_, verdicts)) if verdicts else True
 
     def refresh(
         self,

@@ -11,6 +11,7 @@ import numpy as np
 
 from ..index.caches import Dependency, cached
 from ..rules.groups import group_of
+from ..state.nominations import pod_priorities
 
 if TYPE_CHECKING:
     from ..definitions.arrays import Ints
@@ -41,7 +42,7 @@ class Importance:
     __slots__ = ("age_ranks", "priorities", "ranks", "starts")
 
     def __init__(self, cluster: "Cluster") -> None:
-        self.priorities: Ints = np.array([info.priority for info in cluster.pods], dtype=np.int64)
+        self.priorities: Ints = pod_priorities(cluster)
         self.starts: Ints = np.array([microseconds(info.start) for info in cluster.pods], dtype=np.int64)
         self.ranks = self.age_ranks = _dense_ranks(self.starts, -self.priorities)
         if cluster.release.members_outrank_pods:

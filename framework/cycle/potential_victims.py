@@ -72,6 +72,7 @@ class PotentialVictims:
         self._last_allowed: Ints | None = None
         self._last_charged_pods: frozenset[int] = frozenset()
         self._nodes_of_budget: defaultdict[int, set[int]] = defaultdict(set)
+        self._lower_on: list[list[int] | None] = [None] * n_nodes  # as of that call; None if not listed yet
         self._pods_on: list[tuple[int, ...]] = [()] * n_nodes  # of any priority, as of that call
         self._usage: Ints = np.zeros((len(cluster.resources) + 1, n_nodes), dtype=np.int64)
         self.max_free = FreeCapacity(self._usage)
@@ -100,8 +101,9 @@ class PotentialVictims:
         changed = [n for n in nodes if pods_on[n] is not self._pods_on[n]]
         for n in changed:
             self._pods_on[n] = pods_on[n]
-            self._is_stale[n] = True
         if len(changed) > max(_FEW_NODES, cluster.n_nodes // 4):
+            self._is_stale[changed] = True
+            self._lower_on = [None] * cluster.n_nodes
             pods = np.flatnonzero((state.node_of >= 0) & (self._importance.priorities < self._priority))
             self._usage[:] = 0
             np.add.at(self._usage[:-1].T, state.node_of[pods], cluster.usage[pods])
@@ -109,9 +111,12 @@ class PotentialVictims:
             self.has_pods = self._usage[POD_SLOTS] > 0
             return
         for n in changed:
-            lower = self._lower_priority_pods(n)
-            self._usage[:-1, n] = np.add.reduce(cluster.usage.take(lower, axis=0))
-            self._usage[POD_SLOTS, n] = self.has_pods[n] = len(lower)
+            earlier, self._lower_on[n] = self._lower_on[n], None
+            # The queue is in order of priority, so most changes add a pod that is no potential victim.
+            if (lower := self._lower_priority_pods(n)) != earlier:
+                self._is_stale[n] = True
+                self._usage[:-1, n] = np.add.reduce(cluster.usage.take(lower, axis=0))
+                self._usage[POD_SLOTS, n] = self.has_pods[n] = len(lower)
 
     def _follow_pdbs(self, state: "State", pdb_tracker: "PdbTracker") -> None:
         """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed."""
@@ -127,8 +132,10 @@ class PotentialVictims:
         self._last_charged_pods = charged_pods
 
     def _lower_priority_pods(self, n: int) -> list[int]:
-        is_lower = self._is_lower
-        return [j for j in self._pods_on[n] if is_lower[j]]
+        if (lower := self._lower_on[n]) is None:
+            is_lower = self._is_lower
+            lower = self._lower_on[n] = [j for j in self._pods_on[n] if is_lower[j]]
+        return lower
 
     def prepare(self, state: "State", pdb_tracker: "PdbTracker", nodes: Ints) -> None:
         """Compute the rows of those of the given nodes that have no valid one."""

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal
 
 from ...models.kubernetes.label_index import SelectorIndex
 from ...models.lazy_dataclass import dataclass
-from ..index.affinity import AffinityTerm
+from ..index.affinity import NO_TERMS, AffinityTerm, PodTerms
 from ..index.caches import Dependency, cached
 from ..index.matchers import Matcher
 
@@ -37,15 +37,21 @@ def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind over all pods of the cluster."""
     # For each term, how often the pods of each count class (`PodInfo.count_class`) carry it.
     weights: dict[AffinityTerm, dict[int, int]] = {}
-    for count_class, representative in enumerate(cluster.count_class_representatives):
-        terms: tuple[AffinityTerm, ...] = getattr(cluster.pods[representative].terms, kind)
-        for term in terms:
+    for count_class, terms in _terms_by_count_class(cluster):
+        for term in getattr(terms, kind):
             carried = weights.setdefault(term, {})
             carried[count_class] = carried.get(count_class, 0) + 1
     return tuple(
         TermGroup(term, cluster.matchers.from_weights(("carriers", kind, term), carried))
         for term, carried in weights.items()
     )
+
+
+@cached(Dependency.NODES)
+def _terms_by_count_class(cluster: "Cluster") -> list[tuple[int, PodTerms]]:
+    """Return the count classes whose pods have any term, with their terms."""
+    all_terms = enumerate([cluster.pods[i].terms for i in cluster.count_class_representatives])
+    return [entry for entry in all_terms if entry[1] is not NO_TERMS]
 
 
 @cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_class))
