@@ -31,6 +31,8 @@ class ImageLocality(ScorePlugin):
 
     def score_key(self, i: int) -> tuple[tuple[str, ...], int]:
         """Return the pod's images that some node has, and the number of containers that they count for."""
+        if not (scaled := scaled_sizes(self.cluster)):
+            return (), 0
         spec = self.cluster.pods[i].pod.spec
         images = tuple(normalized(c.image or "") for c in (*spec.init_containers, *spec.containers))
         count = len(images)
@@ -39,7 +41,6 @@ class ImageLocality(ScorePlugin):
             images += tuple(normalized(volume.image.reference) for volume in spec.volumes if volume.image)
         if rule is ImageVolumes.AS_CONTAINERS:
             count = len(images)
-        scaled = scaled_sizes(self.cluster)
         return tuple(image for image in images if image in scaled), count
 
     def score(self, data: Any, state: "State", i: int, nodes: Ints) -> Ints:

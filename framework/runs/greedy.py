@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 _CYCLES_PER_COLLECTION: Final = 256  # the garbage collector is paused during a run, and called this often
+_REPORTS_PER_PASS: Final = 2000
 
 
 @dataclass(slots=True)
@@ -141,12 +142,14 @@ class _GreedyRun:
         self._awaiting_victims.clear()
         n_tried = 0
         phase = f"greedy, pass {self.outcome.passes}: pods"
+        stride = 1 + len(self._pending) // _REPORTS_PER_PASS
         for number, unit in enumerate(
             scheduling_units(self._cluster, self._pending, is_first_pass=self.outcome.passes == 1), 1
         ):
             if number % _CYCLES_PER_COLLECTION == 0:
                 collect_young()
-            self._listener(phase, n_tried, len(self._pending))
+            if (number - 1) % stride == 0 or isinstance(unit, Group):
+                self._listener(phase, n_tried, len(self._pending))
             if isinstance(unit, Group):
                 self._try_group(unit, victims)
                 n_tried += len(unit.pending)
