@@ -4,12 +4,12 @@
 #   docker run --rm -i kubestow solve - < cluster.json
 #
 # It has all extras of users. `make container-test` carries the steps out without a container.
-FROM python:3.11-slim AS build
+FROM python:3.14-slim AS build
 WORKDIR /src
 COPY . .
 RUN pip wheel --no-cache-dir --no-deps --wheel-dir /wheels .
 
-FROM python:3.11-slim
+FROM python:3.14-slim
 # The search is compiled below: for any CPU of the architecture, into a cache that may be read-only.
 ENV NUMBA_CPU_NAME=generic
 COPY constraints.txt /tmp/constraints.txt

@@ -103,7 +103,7 @@ def recorded_conditions(file: str, document: Mapping[str, Any]) -> tuple[Verdict
     """Return the conditions of a saved result."""
     try:
         return tuple(map(VerdictCondition.model_validate, document.get("conditions", ())))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise InputError(file, "", "conditions", "is invalid; save the result again") from None
 
 

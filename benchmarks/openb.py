@@ -87,8 +87,8 @@ Three direct models run on the second row only, so their other cells are empty: 
 and node, CP-SAT with counts of equivalent pods, and an integer program in HiGHS. They get the same time and
 2 threads, and their plans are replayed.
 
-Meta's [Rebalancer](https://pypi.org/project/rebalancer/) runs on the rows with summed GPUs, and needs
-Python 3.12. It gets the same CPU time: twice the time limit, on one core. It has the best settings that we
+Meta's [Rebalancer](https://pypi.org/project/rebalancer/) runs on the rows with summed GPUs.
+It gets the same CPU time: twice the time limit, on one core. It has the best settings that we
 found: a start with the smallest pods first, fast single moves, swaps and chains, and a goal that prefers to
 leave large pods pending. Its plans are replayed too.""",
         cases=(

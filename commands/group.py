@@ -96,7 +96,7 @@ class Cli(CommandGroup):
         except click.ClickException as error:
             print_stderr(f"error: {_one_line_error(error)}")
             code = error.exit_code if isinstance(error, click.UsageError) else BAD_INPUT
-        except (KeyboardInterrupt, click.Abort):
+        except KeyboardInterrupt, click.Abort:
             print_stderr("interrupted")
             code = INTERRUPTED
         finally:
@@ -129,7 +129,7 @@ def _exit_codes() -> Iterator[None]:
     """Convert exceptions to exit codes. User errors print one line; anything else is a bug."""
     try:
         yield
-    except (click.exceptions.Exit, click.ClickException):
+    except click.exceptions.Exit, click.ClickException:
         raise
     except BrokenPipeError:
         _discard_output(sys.stdout)

@@ -136,7 +136,7 @@ def parse_now(ctx: click.Context, param: click.Parameter, value: str | None) -> 
     try:
         timestamp = datetime.fromisoformat(value)
         return timestamp.replace(tzinfo=UTC) if timestamp.tzinfo is None else timestamp.astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise click.BadParameter(f"'{value}' is not a time such as 2026-05-04T08:00:00Z") from None
 
 

@@ -175,7 +175,7 @@ def _as_terms(ctx: Context, label: str, expression: Any) -> Terms:
         if not isinstance(expression, cp_model.LinearExpr) or not expression.is_integer():
             raise TypeError
         flat = cp_model.FlatIntExpr(expression)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise ExtensionError(
             f"{label}: the encoder must return Terms or a linear expression with integer coefficients"
         ) from None

@@ -11,7 +11,7 @@ from typing import Any
 
 
 class DeferredModule:
-    """Stands for a module. Unlike `importlib.util.LazyLoader` in Python 3.11, it is thread-safe."""
+    """Stands for a module. Unlike `importlib.util.LazyLoader`, it stays out of `sys.modules` until used."""
 
     def __init__(self, name: str) -> None:
         self.__name__ = name

@@ -61,7 +61,7 @@ def _identity(path: str | os.PathLike[str]) -> _Identity | None:
     """Identify a regular file; None for a pipe, a device or a missing file."""
     try:
         status = os.stat(path)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return (status.st_dev, status.st_ino, status.st_mtime_ns) if stat.S_ISREG(status.st_mode) else None
 

@@ -58,7 +58,7 @@ def containing_errors() -> Iterator[None]:
     """
     try:
         yield
-    except (KubestowError, OutOfTime):
+    except KubestowError, OutOfTime:
         raise
     except Exception as error:
         if is_interrupt(error) or not _collectors.get() or is_strict():

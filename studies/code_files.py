@@ -232,7 +232,7 @@ def _imports(source: bytes) -> tuple[str, ...]:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
             tree = ast.parse(source)
-    except (SyntaxError, ValueError, RecursionError):  # importing it reports the error
+    except SyntaxError, ValueError, RecursionError:  # importing it reports the error
         return ()
     names: list[str] = []
     for node in ast.walk(tree):

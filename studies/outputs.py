@@ -94,7 +94,7 @@ class KnownOutputs(BaseModel):
             return cls()
         try:
             return cls.model_validate_json(file.read_bytes())
-        except (OSError, ValidationError):
+        except OSError, ValidationError:
             raise InputError(str(file), "", "", "cannot be read; delete it") from None
 
     def code_of(self, scheduler: ExternalScheduler) -> tuple[ExternalScheduler, str]:

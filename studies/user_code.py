@@ -164,5 +164,5 @@ def digest_of_object(value: object) -> str:
 def _source_digest(value: Any) -> str:
     try:
         return hashlib.sha256(Path(inspect.getfile(value)).read_bytes()).hexdigest()
-    except (TypeError, OSError):
+    except TypeError, OSError:
         return ""

@@ -1,7 +1,7 @@
 """Meta's Rebalancer, whose local search moves objects between containers. One holds the pending pods.
 
 The settings are the best that we found on the openb trace: a greedy start, three types of moves, and a goal
-that prefers to leave large pods pending. Rebalancer comes with the extra `bench`, on Python 3.12 or later.
+that prefers to leave large pods pending. Rebalancer comes with the extra `bench`.
 """
 
 from __future__ import annotations

@@ -59,7 +59,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
         for n in np.flatnonzero(parent.nodes).tolist():
             try:
                 picks = allocate(index.inventory.view(n), specs, state.claims, index.inventory.counters)
-            except (InvalidPoolsError, SearchError, SearchTimeout):
+            except InvalidPoolsError, SearchError, SearchTimeout:
                 continue  # upstream logs it and goes on with the next node
             if picks is not None:
                 node = self.cluster.node_names[n]

@@ -310,7 +310,7 @@ class StringRewriter:
         """Anonymise the label keys in Kueue's JSON annotation of topology slices; empty if it is invalid."""
         try:
             layers = [SliceLayer.model_validate(item) for item in orjson.loads(text)]
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             return ""
         return orjson.dumps(
             [{"topology": self.key(item.topology), "size": item.size} for item in layers]

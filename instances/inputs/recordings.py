@@ -180,7 +180,7 @@ class _Reader:
             return None
         try:
             return parse_timestamp(value)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise self.error(field, f"must be a time such as 2026-01-01T00:00:00Z, not {value!r}") from None
 
     def list_of(self, raw: Mapping[str, Any], field: str, *, required: bool = False) -> list[Any]:

@@ -154,7 +154,7 @@ def _api_error(response: HTTPResponse, body: bytes) -> ApiError:
     """Return the server's error: a Status object, or a line of text such as the proxy writes."""
     try:
         document = orjson.loads(unpack("", body))
-    except (orjson.JSONDecodeError, KubestowError):
+    except orjson.JSONDecodeError, KubestowError:
         document = None
     if isinstance(document, dict) and document.get("kind") == "Status":
         return ApiError(response.status, document, redacted(str(document.get("message", "")))[:_SHOWN])

@@ -122,7 +122,7 @@ class ClusterReader:
     def _version(self) -> str:
         try:
             return str(self._client.get("/version").document.get("gitVersion", ""))
-        except (ApiError, UnavailableError):  # the kubelets' versions are used instead
+        except ApiError, UnavailableError:  # the kubelets' versions are used instead
             return ""
 
     def _list_or_record_omission(self, served: ServedKind) -> Iterator[dict[str, Any]]:

@@ -73,10 +73,10 @@ def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
             remaining -= len(contents[path])
     except OverflowError:  # `_TooLargeError`, or a size in a header that is too large for Python
         raise InputError(name, "", "", "unpacks to too much data; extract it and name the folder") from None
-    except (RuntimeError, NotImplementedError):  # as zipfile reports encryption and unknown methods
+    except RuntimeError, NotImplementedError:  # as zipfile reports encryption and unknown methods
         message = "is encrypted or uses an unsupported compression; extract it and name the folder"
         raise InputError(name, "", "", message) from None
-    except (TarError, BadZipFile, zlib.error, EOFError, OSError, ValueError):
+    except TarError, BadZipFile, zlib.error, EOFError, OSError, ValueError:
         raise InputError(name, "", "", "is a damaged or truncated archive; copy or create it again") from None
     if not contents:
         raise InputError(name, "", "", "the archive holds no .yaml, .yml or .json file")

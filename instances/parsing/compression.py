@@ -52,7 +52,7 @@ class Unpacker:
         if self.format.name:
             try:
                 self._source = importlib.import_module(self.format.module or "").open(stream)
-            except (ImportError, ValueError):
+            except ImportError, ValueError:
                 message = f"is {self.format.name} data, which cannot be read here; unpack it first"
                 raise InputError(name, "", "", message) from None
 

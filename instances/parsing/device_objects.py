@@ -72,7 +72,7 @@ class DeviceReader(TemplateReader):
             if model is api.ResourceSlice:
                 return self._slice(raw)
             return self._claim(raw) if model is api.ResourceClaim else None
-        except (ValueError, TypeError, KeyError):  # which include the errors of pydantic and orjson
+        except ValueError, TypeError, KeyError:  # which include the errors of pydantic and orjson
             return None
 
     def _parse(self, model: type[M], raw: Any) -> M:

@@ -78,7 +78,7 @@ def _document_ends(text: str) -> Iterator[int]:
     while start < len(text):
         try:
             _, end = _SCANNER.raw_decode(text, start)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return
         yield end
         start = _after_space(text, end)

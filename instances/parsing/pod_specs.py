@@ -99,7 +99,7 @@ class ReplicaReader(TemplateReader):
         self._missing = None
         try:
             return self._read(raw, stored) if _RAW_FIELDS.issuperset(raw) else None
-        except (ValueError, TypeError):  # which include the errors of pydantic and orjson
+        except ValueError, TypeError:  # which include the errors of pydantic and orjson
             return None
 
     def _read(self, raw: dict[str, Any], stored: bool) -> Replica | None:

@@ -74,7 +74,7 @@ def tagged(tag: str, text: str) -> Any:
     if kind == "binary":
         try:
             return base64.b64decode("".join(text.split()), validate=True).decode()
-        except (binascii.Error, UnicodeError, ValueError):
+        except binascii.Error, UnicodeError, ValueError:
             raise ValueError("is not base64 text, which !!binary requires") from None
     if kind not in _TYPES:
         return text

@@ -60,7 +60,7 @@ class NewestTimestamp:
     def _observe(self, text: str, seconds_ahead: int) -> None:
         try:
             moment = parse_timestamp(text) - timedelta(seconds=seconds_ahead)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return
         if moment >= self.newest:
             self.newest, self._newest_text = moment, "" if seconds_ahead else text

@@ -120,7 +120,7 @@ def _array(arrow: Any, name: str, column: Any) -> Any:
         raise InputError(FRAME, "", name, f"must be a column, not {type(column).__name__}")
     try:
         return column.to_arrow() if hasattr(column, "to_arrow") else arrow.array(column, from_pandas=True)
-    except (arrow.ArrowException, TypeError, OverflowError):  # its values have different types
+    except arrow.ArrowException, TypeError, OverflowError:  # its values have different types
         return arrow.array(["" if value is None else str(value) for value in column])
 
 

@@ -136,7 +136,7 @@ def time(cell: Cell, decimal: str, date_format: str = "") -> Number | Time:
     if date_format:
         try:
             return date(datetime.strptime(text_of(cell), date_format))
-        except (ValueError, re.error):
+        except ValueError, re.error:
             raise ValueError(f"{quoted(cell)} does not have the format {date_format}") from None
     text = str(cell)
     if text[4:8:3] == "--":  # the usual form, quickly

@@ -114,6 +114,6 @@ def _value(text: str) -> Any:
         return text
     try:
         [value] = read_documents("value", text.encode())
-    except (ValueError, KubestowError):
+    except ValueError, KubestowError:
         raise KubestowError(f"--set: {text!r} is not valid YAML; quote it to make it a string") from None
     return to_json_value(value)

@@ -60,7 +60,7 @@ def parse_timestamp(value: object) -> datetime:
         try:
             moment = datetime.fromisoformat(value)
             return moment if moment.tzinfo is UTC else moment.astimezone(UTC)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             raise ValueError(f"{value!r} is not a valid date and time") from None
     raise ValueError(f"{value!r} is not a time (such as 2026-03-01T08:00:00Z)")
 

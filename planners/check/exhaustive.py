@@ -50,7 +50,7 @@ def places_any(cluster: Cluster) -> bool | None:
         return None
     try:
         return search.visit(state, (), {})
-    except (_SearchTooLarge, TooManyAllocations):
+    except _SearchTooLarge, TooManyAllocations:
         return None
 
 

@@ -97,7 +97,7 @@ def _entries(name: str, content: bytes) -> Iterator[tuple[int, Mapping[str, Any]
         try:
             entry = orjson.loads(line)
             valid = isinstance(entry["t"], float | int) and isinstance(entry["event"], str)
-        except (orjson.JSONDecodeError, KeyError, TypeError):
+        except orjson.JSONDecodeError, KeyError, TypeError:
             valid = False
         if not valid:
             raise InputError(

@@ -157,7 +157,7 @@ class Processes:
         number, process = self._running[connection]
         try:
             kind, content = connection.recv()
-        except (EOFError, OSError):  # the process ended before a message, or in the middle of one
+        except EOFError, OSError:  # the process ended before a message, or in the middle of one
             process.join()
             kind = "interrupted" if self._interrupted else "result"
             content = Lost(InternalError(f"a search process exited with code {process.exitcode}"))

@@ -105,7 +105,7 @@ class UserModel:
                 given = np.array(list(response.solution), dtype=np.float64)
         except RuntimeError:
             raise KubestowError("solution: the solver has not run; solve cp_model with it first") from None
-        except (AttributeError, TypeError, ValueError):
+        except AttributeError, TypeError, ValueError:
             raise KubestowError("solution: must be a CpSolver, a callback or a list of integers") from None
         if response is not None and response.status.name in ("INFEASIBLE", "MODEL_INVALID"):
             raise KubestowError(f"solution: the solver found none; its status is {response.status.name}")

@@ -69,7 +69,7 @@ def other_kubestow(path: str) -> Installed:
                 timeout=_VERSION_TIMEOUT,
                 check=False,
             )
-        except (OSError, subprocess.TimeoutExpired):
+        except OSError, subprocess.TimeoutExpired:
             break
         name, comma, version = answer.stdout.strip().partition(", version ")
         if answer.returncode == 0 and name == "kubestow" and comma:

@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
-from packaging.version import Version
 from support.docs.import_graph import PACKAGES
 
 import kubestow
@@ -89,17 +88,22 @@ def test_pins_satisfy_declared_requirements():
             assert version in requirement.specifier, f"{pin} is stale: make constraints"
 
 
-def test_lowest_lock_has_lower_end_of_every_range():
-    """`make range-test` installs it, so every declared lower bound exists and works."""
-    lines = (ROOT / "constraints-lowest.txt").read_text().splitlines()
-    pins = dict(line.split("==") for line in lines if not line.startswith("#"))
+def test_lower_bounds_for_users_are_the_tested_versions():
+    lines = (ROOT / "constraints.txt").read_text().splitlines()
     extras = PYPROJECT["project"]["optional-dependencies"]
     for_users = (line for name in extras.keys() - {"dev", "docs", "bench"} for line in extras[name])
     for requirement in map(Requirement, [*PYPROJECT["project"]["dependencies"], *for_users]):
-        pin = Version(pins[canonicalize_name(requirement.name)])
-        lower_bounds = [Version(spec.version) for spec in requirement.specifier if spec.operator == ">="]
-        assert pin in requirement.specifier, f"{requirement}: make constraints-lowest"
-        assert lower_bounds in ([], [pin]), f"{requirement} cannot be installed below {pin}"
+        for bound in (spec.version for spec in requirement.specifier if spec.operator == ">="):
+            assert f"{canonicalize_name(requirement.name)}=={bound}" in lines, f"raise {requirement}"
+
+
+def test_all_files_name_the_same_python():
+    version = (ROOT / ".python-version").read_text().strip()
+    assert sys.version.startswith(f"{version}.")
+    assert PYPROJECT["project"]["requires-python"].startswith(f">={version},")
+    assert (ROOT / "Containerfile").read_text().count(f"FROM python:{version}-slim") == 2
+    for page in ("README.md", "docs/install.md"):
+        assert f"Python {version}" in (ROOT / page).read_text()
 
 
 def test_root_module_imports_without_package():

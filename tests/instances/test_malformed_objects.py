@@ -209,7 +209,7 @@ def test_junk_in_several_fields_loads_or_gives_one_line_error(changes):
     for path, junk in changes:
         try:
             changed = replaced(changed, path, junk)
-        except (KeyError, IndexError, TypeError):
+        except KeyError, IndexError, TypeError:
             continue
     assert_loads_or_fails_cleanly(changed if isinstance(changed, list) else [changed])
 
