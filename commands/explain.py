@@ -171,7 +171,7 @@ def _is_input(last: str, others: tuple[str, ...], cli_options: dict[str, Any]) -
         return len(others) == 1  # openb takes two files
     if cli_options["live"]:
         return False
-    if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz", ".xz", ".bz2")):
+    if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz", ".xz", ".bz2", ".zst")):
         return True
     if others:  # a file or folder may have the name of a pod
         return "/" in last and Path(last).exists()

@@ -1,4 +1,4 @@
-"""Decompress gzip, xz and bzip2 with a size limit, so that a small file cannot exhaust memory."""
+"""Decompress gzip, xz, bzip2 and Zstandard with a size limit, so that a small file cannot exhaust memory."""
 
 import importlib
 import io
@@ -23,7 +23,7 @@ _FORMATS: Final = (
     _Format("gzip", rb"\x1f\x8b", "gzip"),
     _Format("xz", rb"\xfd7zXZ\0", "lzma", 1000),
     _Format("bzip2", rb"BZh[1-9](1AY&SY|\x17rE8P)", "bz2", 1000),
-    _Format("Zstandard", rb"\(\xb5/\xfd", None),
+    _Format("Zstandard", rb"\(\xb5/\xfd", "compression.zstd", 1000),
     _Format("LZ4", rb'\x04"M\x18', None),
     _Format("7-Zip", rb"7z\xbc\xaf", None),
     _Format("RAR", rb"Rar!\x1a", None),
@@ -37,7 +37,7 @@ class DamagedDataError(InputError):
 
 def uncompressed_name(name: str) -> str:
     """Return a file name in lower case, without the suffix of its compression."""
-    return re.sub(r"\.(gz|xz|bz2)$", "", name.lower())
+    return re.sub(r"\.(gz|xz|bz2|zst)$", "", name.lower())
 
 
 class Unpacker:

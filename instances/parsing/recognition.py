@@ -50,7 +50,7 @@ _SIGNATURES: Final = {
 }
 _MANIFEST_KEY: Final = re.compile(rb"""\b(?:apiVersion|kind|metadata|items)["']?\s*:""")
 _API_VERSION: Final = re.compile(rb"""\bapiVersion["']?\s*:\s*["']?(?:([\w.-]+)/)?""")
-_MANIFEST_FILE: Final = re.compile(r"\b(?:nodes?|pods?)(?:/[^/]+)?\.(?:json|ya?ml)(?:\.gz|\.xz|\.bz2)?$")
+_MANIFEST_FILE: Final = re.compile(r"\b(?:nodes?|pods?)(?:/[^/]+)?\.(?:json|ya?ml)(?:\.(?:gz|xz|bz2|zst))?$")
 
 _SET_BY_SERVER: Final = (
     ("metadata", ("uid", "resourceVersion", "managedFields", "selfLink")),

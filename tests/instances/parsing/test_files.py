@@ -6,6 +6,7 @@ import json
 import lzma
 import os
 import tarfile
+from compression import zstd
 
 import pytest
 from hypothesis import given
@@ -127,7 +128,7 @@ def test_large_gzip_file_is_accepted_up_to_limit(monkeypatch):
         files.unpack("f", gzip.compress(text))
 
 
-COMPRESSORS = {"gz": gzip, "xz": lzma, "bz2": bz2}
+COMPRESSORS = {"gz": gzip, "xz": lzma, "bz2": bz2, "zst": zstd}
 
 
 @pytest.mark.parametrize("suffix", COMPRESSORS)
@@ -143,16 +144,16 @@ def test_compressed_files_are_read_in_folders_and_archives(tmp_path, suffix):
         list(read_files([packed]))
 
 
-@pytest.mark.parametrize("module", [lzma, bz2])
-def test_xz_and_bzip2_have_a_size_limit(monkeypatch, module):
+@pytest.mark.parametrize("module", [lzma, bz2, zstd])
+def test_other_formats_have_a_size_limit(monkeypatch, module):
     monkeypatch.setattr(compression, "_ALWAYS_ALLOWED", 1000)
     with pytest.raises(InputError, match="data is too large"):
         files.unpack("f", module.compress(bytes(2**20)))
 
 
 def test_unsupported_compression_is_named():
-    with pytest.raises(InputError, match=r"Zstandard data.*unpack it first"):
-        files.unpack("f", b"\x28\xb5\x2f\xfd\0")
+    with pytest.raises(InputError, match=r"LZ4 data.*unpack it first"):
+        files.unpack("f", b'\x04"M\x18\0')
 
 
 # Aliases.
