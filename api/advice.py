@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ..models.results.consolidation import Consolidation
 from ..models.results.drain import Drain
@@ -22,11 +22,9 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from .frames import Frame
 
-Document = TypeVar("Document", Consolidation, Drain, Rebalance, Provision, SuggestDocument, WhatIf)
-
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Advice(Result, Generic[Document]):
+class Advice[Document: (Consolidation, Drain, Rebalance, Provision, SuggestDocument, WhatIf)](Result):
     """The result of a planner.
 
     Attributes

@@ -46,7 +46,7 @@ class PlainObjects(NamedTuple):
     remarks: list[str]
 
     @classmethod
-    def of(cls, plan: Plan, header: Mapping[str, Sequence[str]]) -> "PlainObjects":
+    def of(cls, plan: Plan, header: Mapping[str, Sequence[str]]) -> PlainObjects:
         """Convert a plan; `header` has its extensions and accepted conditions, by title."""
         titled = (f"{title}: {', '.join(items)}" for title, items in header.items() if items)
         return cls(plain_objects(plan), [*titled, *caveats(plan)])

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Literal, Unpack
 
 from ..models.conditions import gap_conditions
 from ..models.errors import InputError, KubestowError
@@ -54,8 +54,6 @@ if TYPE_CHECKING:
     from ..planners.drain.fixes.attempt import Attempt
     from ..solver.options import ProgressCallback
     from .extension_blocks import ExtensionBlock
-
-MoveAnswer = TypeVar("MoveAnswer", "Drain", "Rebalance", "Consolidation")
 
 
 @operation
@@ -454,14 +452,16 @@ def _conditions_after_fix(attempt: Attempt) -> tuple[VerdictCondition, ...]:
     )
 
 
-def _with_move_options(answer: MoveAnswer, moves: MoveOptions | None) -> MoveAnswer:
+def _with_move_options[MoveAnswer: ("Drain", "Rebalance", "Consolidation")](
+    answer: MoveAnswer, moves: MoveOptions | None
+) -> MoveAnswer:
     """Record which pods could move, for `kubestow check`."""
     from ..models.moves import MoveOptions, RecordedMoveOptions
 
     return answer.model_copy(update={"move_options": RecordedMoveOptions.of(moves or MoveOptions())})
 
 
-def _advice_on_running_pods(
+def _advice_on_running_pods[MoveAnswer: ("Drain", "Rebalance", "Consolidation")](
     answer: MoveAnswer, cluster: Cluster, timetable: Timetable, snapshot: Snapshot
 ) -> Advice[MoveAnswer]:
     """Finish an answer that places no pending pod. In `snapshot`, the cluster's expanded pods run."""
@@ -481,7 +481,7 @@ def _advice_on_running_pods(
 
 
 @collection_paused()
-def _applicable_advice(
+def _applicable_advice[MoveAnswer: ("Drain", "Rebalance", "Consolidation")](
     answer: MoveAnswer,
     cluster: Cluster,
     timetable: Timetable,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 from ..models.errors import KubestowError
 from ..models.extensions import ACTIVE
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ..models.extensions import Extension
     from ..models.kubernetes.config import Plugins
 
-Instance: TypeAlias = "Cluster | Snapshot | str | Path | Sequence[str | Path]"
+type Instance = "Cluster | Snapshot | str | Path | Sequence[str | Path]"
 """A cluster, or a source that `load` accepts."""
 
 QUOTAS_IGNORED: Final = "ignoring the quotas of job queues"

@@ -11,7 +11,7 @@ import re
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Final, Literal, TypeVar, cast
+from typing import TYPE_CHECKING, Final, Literal, cast
 
 from ..encoders import ENCODERS
 from ..encoders.custom import constraint_family, tier_family
@@ -48,8 +48,6 @@ if TYPE_CHECKING:
     from ..framework.index.podinfo import PodInfo
     from ..models.scoped import ScopedDict
 
-
-T = TypeVar("T")
 
 # Hooks whose default raises NotImplementedError.
 _REQUIRED_HOOKS: Final = ("pre_filter", "filter_all", "filter_nodes", "fork", "check", "reasons", "score")
@@ -231,7 +229,7 @@ def _plugin_name(plugin: object, *bases: type) -> str:
     return name
 
 
-def _with_attribution(label: str, plugin: type[T], **attributes: object) -> type[T]:
+def _with_attribution[T](label: str, plugin: type[T], **attributes: object) -> type[T]:
     """Return a subclass whose hooks report their exceptions under `label`."""
     for base in plugin.__mro__:
         if base.__module__.startswith(("kubestow.framework.", "kubestow.simulation.")):
@@ -244,7 +242,7 @@ def _with_attribution(label: str, plugin: type[T], **attributes: object) -> type
 
 
 @contextmanager
-def _listed(table: ScopedDict[T], name: str, entry: T) -> Iterator[None]:
+def _listed[T](table: ScopedDict[T], name: str, entry: T) -> Iterator[None]:
     if name in table or name in names.BUILT_IN:
         raise ExtensionError(f"a plugin named {name} is already registered")
     with table.including(name, entry):
@@ -332,7 +330,7 @@ def _install_hints(label: str, name: str, hints: type[HintPlugin] | None) -> Ite
         yield
 
 
-def _noting_failure(label: str, hint: Callable[..., T], *arguments: object) -> T:
+def _noting_failure[T](label: str, hint: Callable[..., T], *arguments: object) -> T:
     """Call a hint function. Its note omits the error's text, which may differ for every pod."""
     try:
         return hint(*arguments)

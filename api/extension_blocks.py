@@ -4,15 +4,13 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager, ContextDecorator, ExitStack, contextmanager
 from functools import partial, wraps
-from typing import TYPE_CHECKING, ParamSpec
+from typing import TYPE_CHECKING
 
 from ..models.errors import ExtensionError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import TracebackType
-
-P = ParamSpec("P")
 
 
 class ExtensionBlock(ContextDecorator, AbstractContextManager[None]):
@@ -43,7 +41,7 @@ class ExtensionBlock(ContextDecorator, AbstractContextManager[None]):
         return ExtensionBlock(self.new_block)
 
 
-def extension_block(register: Callable[P, Iterator[None]]) -> Callable[P, ExtensionBlock]:
+def extension_block[**P](register: Callable[P, Iterator[None]]) -> Callable[P, ExtensionBlock]:
     """Work like `contextmanager`, but return a value that can be used many times."""
 
     @wraps(register)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from importlib import import_module
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from ..models.errors import KubestowError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-Frame: TypeAlias = Any
+type Frame = Any
 """A pandas or polars DataFrame: kubestow depends on neither."""
 
 

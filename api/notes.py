@@ -7,7 +7,7 @@ does not model, and the pods whose verdict it could change.
 from __future__ import annotations
 
 from functools import cache
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ..models import uncreatable
 from ..models.conditions import (
@@ -39,11 +39,10 @@ if TYPE_CHECKING:
     from ..models.results.rebalance import Rebalance
     from ..models.snapshot import Snapshot
 
-D = TypeVar("D", bound=DocumentModel)
 _CONTROLLER_REASONS = ("fails-job", "not-replaced", "not-admitted", "restarts-group")
 
 
-def with_notes_and_conditions(
+def with_notes_and_conditions[D: DocumentModel](
     document: D, notes: Iterable[str], conditions: Iterable[VerdictCondition] = ()
 ) -> D:
     """Merge notes and conditions into a document, together with those of every plan in it."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import wraps
-from typing import TYPE_CHECKING, ParamSpec, TypeVar
+from typing import TYPE_CHECKING
 
 from ..models.protected_inputs import protecting_inputs
 from ..runtime.memory import collect_if_due
@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     from .results import Result
 
-P = ParamSpec("P")
-R = TypeVar("R", bound="Result")
 
 _is_command = ContextVar("is_command", default=False)
 
@@ -33,7 +31,7 @@ def running_command() -> Iterator[None]:
         _is_command.reset(token)
 
 
-def operation(function: Callable[P, R]) -> Callable[P, R]:
+def operation[**P, R: "Result"](function: Callable[P, R]) -> Callable[P, R]:
     """Run a function with its `extensions`, protect its input files, and let Ctrl-C stop its caller.
 
     The KeyboardInterrupt has the attribute `result`: the best result so far, or None.

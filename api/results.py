@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import fields, replace
 from functools import wraps
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakKeyDictionary
 
 import orjson
@@ -125,13 +125,11 @@ def _is_interrupted(model: BaseModel) -> bool:
     return bool(vars(model).get("interrupted")) or any(map(_is_interrupted, parts))
 
 
-R = TypeVar("R", bound=Result)
-
 ORIGINS: Final[WeakKeyDictionary[Result, tuple[Snapshot, tuple[Extension, ...]]]] = WeakKeyDictionary()
 """The input and the extensions of each result, for `check`. They are not pickled with the result."""
 
 
-def made_from(result: R, cluster: Cluster) -> R:
+def made_from[R: Result](result: R, cluster: Cluster) -> R:
     """Return a result with its origin recorded, and with the load options in its document."""
     if options := cluster.load_options:
         name = fields(result)[0].name

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Sequence  # noqa: TC003 - `with_search_keywords` reads the annotations
+from collections.abc import Sequence
 from numbers import Integral, Real
-from typing import TYPE_CHECKING, Any, Final, TypedDict, TypeVar, get_type_hints
+from typing import TYPE_CHECKING, Any, Final, TypedDict, get_type_hints
 
 from ..models.errors import KubestowError, OptionError
 from ..models.eviction_limits import EvictionLimits
@@ -13,8 +13,6 @@ from ..solver.options import SolveOptions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
-
-F = TypeVar("F", bound="Callable[..., Any]")
 
 
 class Search(TypedDict, total=False):
@@ -49,7 +47,7 @@ TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
 """The accepted types of each `SolveOptions` field, and their description in errors."""
 
 
-def with_search_keywords(function: F) -> F:
+def with_search_keywords[F: "Callable[..., Any]"](function: F) -> F:
     """List the `Search` keywords, with types and defaults, in a function's run-time signature."""
     signature, defaults = inspect.signature(function), SolveOptions()
     *named_parameters, var_keywords = signature.parameters.values()

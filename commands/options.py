@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 from click.core import ParameterSource
@@ -11,7 +11,6 @@ from click.core import ParameterSource
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-F = TypeVar("F", bound="Callable[..., Any]")
 
 FILE: Final = click.Path(dir_okay=False, allow_dash=True)
 
@@ -47,7 +46,7 @@ class Duration(click.types.FloatParamType):
         return self._limits.convert(seconds, param, ctx) if self._limits else seconds
 
 
-def options(*decorators: Callable[[F], F]) -> Callable[[F], F]:
+def options[F: "Callable[..., Any]"](*decorators: Callable[[F], F]) -> Callable[[F], F]:
     """Combine decorators, listed from outermost to innermost."""
 
     def apply(function: F) -> F:

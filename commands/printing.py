@@ -13,7 +13,7 @@ import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -40,7 +40,6 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from ..reports.terminal.view import View
 
-F = TypeVar("F", bound="Callable[..., Any]")
 
 _DOCUMENTS: Final = ("json", "yaml")
 _FORMAT_HELP: Final = {
@@ -231,7 +230,7 @@ def pod_names(keys: Iterable[str]) -> list[str]:
     return [f"pod/{key.partition('/')[2]}" for key in dict.fromkeys(keys)]
 
 
-def printing(
+def printing[F: Callable[..., Any]](
     *formats: str, names_help: str = "", pods: bool = False, namespace_help: str = ""
 ) -> Callable[[F], Callable[..., Any]]:
     """Return a decorator that adds the output options and passes them as `printing`.
@@ -306,7 +305,7 @@ def parse_namespace(ctx: click.Context, param: click.Parameter, value: str | Non
     return value
 
 
-def _output_option(formats: Sequence[str], names_help: str) -> Callable[[F], F]:
+def _output_option[F: Callable[..., Any]](formats: Sequence[str], names_help: str) -> Callable[[F], F]:
     texts = [
         f"{name}: {text}" for name, text in {**_FORMAT_HELP, "name": names_help}.items() if name in formats
     ]
@@ -322,7 +321,7 @@ def _output_option(formats: Sequence[str], names_help: str) -> Callable[[F], F]:
     )
 
 
-def _namespace_option(text: str) -> Callable[[F], F]:
+def _namespace_option[F: Callable[..., Any]](text: str) -> Callable[[F], F]:
     return shared_option("-n", "--namespace", metavar="NAME", callback=parse_namespace, help=text)
 
 

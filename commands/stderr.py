@@ -9,7 +9,7 @@ import threading
 from collections import deque
 from contextlib import contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from ..api.observer import Observer
     from ..models.plan import Plan
     from ..reports.terminal.progress import Listener
-    from .options import F
 
 STATUS_DELAY: Final = 1.0
 """Seconds before a delayed status line appears."""
@@ -47,7 +46,7 @@ def _store_flag(ctx: click.Context, param: click.Parameter, value: bool) -> bool
     return value
 
 
-def _verbosity_option(short: str, long: str, text: str) -> Callable[[F], F]:
+def _verbosity_option[F: Callable[..., Any]](short: str, long: str, text: str) -> Callable[[F], F]:
     return shared_option(short, long, is_flag=True, expose_value=False, callback=_store_flag, help=text)
 
 

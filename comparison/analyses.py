@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..framework.rules.rights import is_held
 from ..models.lazy_dataclass import dataclass
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..solver.options import SolveOptions
     from ..solver.round import ReplayedRound, RoundAnswer, RoundRequest
 
-Explain: TypeAlias = "Callable[[ReplayedRound], tuple[Mapping[str, Any], Any]]"
+type Explain = "Callable[[ReplayedRound], tuple[Mapping[str, Any], Any]]"
 """Returns fields of the best plan, such as root causes, and any other value. It always runs."""
 
 # The time of an analysis, as a multiple of that to build and replay the plan.

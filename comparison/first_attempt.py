@@ -92,12 +92,12 @@ def after_timeout(snapshot: Snapshot, keys: Collection[str], last: Collection[st
     return replace(snapshot, pods=tuple(failed.get(pod.key, pod) for pod in snapshot.pods))
 
 
-def _retried(pod: "Pod", after: str) -> "Pod":
+def _retried(pod: Pod, after: str) -> Pod:
     annotations = {**pod.metadata.annotations, RETRIED: after}
     return pod.model_copy(update={"metadata": pod.metadata.model_copy(update={"annotations": annotations})})
 
 
-def _falling_back(snapshot: Snapshot, pods: "Collection[Pod]") -> set[str]:
+def _falling_back(snapshot: Snapshot, pods: Collection[Pod]) -> set[str]:
     """Return the keys of those of some pending pods of which a constraint is soft."""
     from ..framework.build import build_cluster
     from ..framework.rules.spread import fallen_back_constraints

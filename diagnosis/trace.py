@@ -184,7 +184,7 @@ def find_pod(cluster: Cluster, name: str) -> int:
     return _pending_pod_index(cluster, matches[0])
 
 
-def _pending_pod_index(cluster: Cluster, pod: "Pod") -> int:
+def _pending_pod_index(cluster: Cluster, pod: Pod) -> int:
     """Return the number of a pod that is still to be placed."""
     i = cluster.pod_index.get(pod.key, -1)
     problem = ""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import combinations
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from .cliques import cliques
 
@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     from ..framework.definitions.arrays import Bools
     from .context import Context
     from .problem import PodClass, VictimClass
-
-T = TypeVar("T")
 
 
 def require_eviction(
@@ -33,7 +31,7 @@ def at_most_one_class(ctx: Context, classes: Iterable[PodClass], nodes: Sequence
         ctx.model.add_at_most_one(literals)
 
 
-def exclude_on_each_node(
+def exclude_on_each_node[T](
     ctx: Context, plugin: str, held_by: Callable[[int], T], conflict: Callable[[T, T], bool]
 ) -> None:
     """Keep a pod that a plugin filters off the nodes of pods whose ports or disks conflict with its own."""

@@ -12,7 +12,7 @@ build. Handling eight existing variables counts as one unit of work, like creati
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 
 import numpy as np
 
@@ -27,9 +27,6 @@ if TYPE_CHECKING:
 
     from ..framework.definitions.arrays import Bools
     from .problem import PodClass, Problem, VictimClass
-
-
-T = TypeVar("T")
 
 
 class Context:
@@ -201,7 +198,7 @@ class Context:
             self._evicted_literals[victim.index] = literal
         return self._evicted_literals[victim.index]
 
-    def memo(self, key: Hashable, make: Callable[[], T]) -> T:
+    def memo[T](self, key: Hashable, make: Callable[[], T]) -> T:
         """Return the result of `make()`, cached by key, so that families can share literals."""
         if key not in self._memo:
             self._memo[key] = make()

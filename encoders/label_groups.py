@@ -7,7 +7,7 @@ plan evicts.
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -16,9 +16,6 @@ if TYPE_CHECKING:
 
     from ..framework.definitions.arrays import Ints
     from ..framework.state.state import State
-
-Victim = TypeVar("Victim")
-Pending = TypeVar("Pending")
 
 
 class _Slices:
@@ -37,7 +34,7 @@ class _Slices:
         return values
 
 
-class LabelGroups(Generic[Victim, Pending]):
+class LabelGroups[Victim, Pending]:
     """The fixed pods, victim classes and pending classes of each label class.
 
     Parameters

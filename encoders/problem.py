@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from dataclasses import field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import numpy as np
 
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from .device_problem import DeviceProblem
     from .mobility import Mobility
 
-T = TypeVar("T")
 
 # `select` reports its effort to `checkpoint`, so that a time limit can interrupt a long build. These are
 # rough estimates; one unit of work takes a few microseconds.
@@ -204,7 +203,7 @@ class Problem:
     caps: tuple[int, ...] = ()
     _memo: dict[Hashable, Any] = field(default_factory=dict, init=False, repr=False)
 
-    def memo(self, key: Hashable, make: Callable[[], T]) -> T:
+    def memo[T](self, key: Hashable, make: Callable[[], T]) -> T:
         """Return the cached value of a key, calling `make()` on first use."""
         if key not in self._memo:
             self._memo[key] = make()

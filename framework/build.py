@@ -142,7 +142,7 @@ def classify(
 
 
 def _number_classes(
-    cluster: Cluster, count_classes: "_CountClasses", signatures: Ints, earlier: Ints = _NO_PODS
+    cluster: Cluster, count_classes: _CountClasses, signatures: Ints, earlier: Ints = _NO_PODS
 ) -> None:
     """Index the count classes, and combine them with the signatures into classes.
 
@@ -167,7 +167,7 @@ def _in_order_of_appearance(values: Ints, start: int) -> list[int]:
     return numbers
 
 
-def _number_in(numbers: "dict[Hashable, int]", key: "Hashable") -> int:
+def _number_in(numbers: dict[Hashable, int], key: Hashable) -> int:
     """Return the number of a key. A new key gets the next free number, starting from 0."""
     return numbers.setdefault(key, len(numbers))
 
@@ -178,7 +178,7 @@ class _CountClasses:
     Pods with different `keys` get different numbers.
     """
 
-    def __init__(self, cluster: Cluster, keys: "Sequence[Hashable] | None" = None) -> None:
+    def __init__(self, cluster: Cluster, keys: Sequence[Hashable] | None = None) -> None:
         self.first_pods: list[int] = []
         self._label_usage = cluster.label_usage
         self._keys = keys
@@ -242,7 +242,7 @@ class _Signatures:
             for reference in claim.status.reserved_for
         }
 
-    def of(self, pods: "Sequence[PodInfo]") -> Ints:
+    def of(self, pods: Sequence[PodInfo]) -> Ints:
         """Return both numbers (`_of`) for K pods that have their count classes; int64[2, K].
 
         A signature includes the node. So a running pod that is the only one of its count class there forms a
@@ -273,7 +273,7 @@ class _Signatures:
         full = _number_in(self._table, (without_claims, claims)) if claims else without_claims
         return full, without_claims
 
-    def _claims_placeholder(self, info: PodInfo) -> "Hashable":
+    def _claims_placeholder(self, info: PodInfo) -> Hashable:
         """Return what stands for a pod's claims: their requests, if an extension may read those."""
         if ACTIVE and (index := device_index(self._cluster)) is not None:
             with suppress(UnusableClaimError):
@@ -281,7 +281,7 @@ class _Signatures:
                 return tuple(claim.spec.devices.model_dump_json() for claim in claims)
         return _HAS_CLAIMS
 
-    def _number_of(self, info: PodInfo, volumes: "Hashable", claims: "Hashable") -> int:
+    def _number_of(self, info: PodInfo, volumes: Hashable, claims: Hashable) -> int:
         key = self._first_replica.get(info.index, info.index), id(info.request)
         common = self._common_numbers.get(key)
         if common is None:

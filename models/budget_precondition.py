@@ -18,7 +18,7 @@ class BudgetPrecondition(PlanModel):
     allowed: int
     surplus: int
 
-    def after(self, n_evictions: int) -> "BudgetPrecondition":
+    def after(self, n_evictions: int) -> BudgetPrecondition:
         """Return the lowest state that some evictions of its pods can leave."""
         allowed = max(self.allowed - n_evictions, 0)
         return BudgetPrecondition(budget=self.budget, allowed=allowed, surplus=self.surplus - n_evictions)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import field
 from functools import wraps
-from typing import TYPE_CHECKING, Literal, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Literal
 from uuid import UUID, uuid4
 
 from .crash_sites import crash_message
@@ -16,8 +16,6 @@ from .scoped import ScopedList
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
 ExtensionKind = Literal["constraint", "score plugin", "tier", "placement plugin", "reserve plugin"]
 
@@ -93,7 +91,7 @@ def has_tier(labels: Iterable[str]) -> bool:
     return any(label.startswith("tier ") for label in labels)
 
 
-def attributed(label: str, function: Callable[P, T]) -> Callable[P, T]:
+def attributed[**P, T](label: str, function: Callable[P, T]) -> Callable[P, T]:
     """Wrap a user's function, so that its exceptions become an `ExtensionError` that starts with `label`."""
 
     @wraps(function)

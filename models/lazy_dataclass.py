@@ -5,6 +5,7 @@ round's time. It still collects the fields here, so `fields`, `replace` and `asd
 """
 
 import dataclasses
+from annotationlib import Format, get_annotations
 from collections.abc import Callable
 from functools import partial
 from reprlib import recursive_repr
@@ -105,7 +106,8 @@ def _restore_slots(self: object, state: tuple[None, dict[str, Any]]) -> None:
 def _lazy_dataclass(cls: Any = None, /, **options: bool) -> Any:
     if cls is None:
         return partial(_lazy_dataclass, **options)
-    has_init_only_fields = any("InitVar" in str(hint) for hint in cls.__annotations__.values())
+    hints = get_annotations(cls, format=Format.FORWARDREF)
+    has_init_only_fields = any("InitVar" in str(hint) for hint in hints.values())
     if dataclasses.is_dataclass(cls) or has_init_only_fields or "order" in options:
         return dataclasses.dataclass(cls, **options)  # these are rare
     wanted = {name: options.pop(name, default) for name, default in _DEFAULTS.items()}

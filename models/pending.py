@@ -79,10 +79,10 @@ class Fact(SparseModel):
     rule: FactRule
     objects: tuple[str, ...] = ()
     values: dict[str, str | int] = {}
-    scope: "Fact | None" = None
-    also: tuple["Fact", ...] = ()
+    scope: Fact | None = None
+    also: tuple[Fact, ...] = ()
 
-    def tree(self) -> Iterator["Fact"]:
+    def tree(self) -> Iterator[Fact]:
         """Yield this fact and all its further ones."""
         yield self
         for further in self.also:

@@ -245,7 +245,7 @@ class Exposure(PlanModel):
     workloads: tuple[ExposedWorkload, ...] = ()
 
     @classmethod
-    def of(cls, workloads: Iterable[ExposedWorkload]) -> "Exposure":
+    def of(cls, workloads: Iterable[ExposedWorkload]) -> Exposure:
         """Count some workloads, and list those on one node first."""
         listed = tuple(sorted(workloads, key=lambda each: (each.node is None, each.workload)))
         on_node, in_zone = sum(bool(each.node) for each in listed), sum(bool(each.zone) for each in listed)

@@ -11,18 +11,17 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import partial, wraps
 from threading import Lock, Thread
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from collections.abc import Callable, ItemsView, Iterator, ValuesView
 
-T = TypeVar("T")
 
 _Additions = tuple[tuple[object, Any], ...]  # each is a table and an entry
 _ADDITIONS: Final[ContextVar[_Additions]] = ContextVar("additions", default=())
 
 
-class ScopedList(UserList[T]):
+class ScopedList[T](UserList[T]):
     """A list of permanent items, followed by those of the enclosing blocks."""
 
     @property
@@ -43,7 +42,7 @@ class ScopedList(UserList[T]):
         return _adding(self, item)
 
 
-class ScopedDict(UserDict[str, T]):
+class ScopedDict[T](UserDict[str, T]):
     """A dictionary of permanent entries, followed by those of the enclosing blocks."""
 
     @property
@@ -94,7 +93,9 @@ def separate_scope(additions: _Additions = ()) -> Iterator[None]:
         _ADDITIONS.reset(token)
 
 
-def _call_with(additions: _Additions, function: Callable[..., T], /, *arguments: Any, **keywords: Any) -> T:
+def _call_with[T](
+    additions: _Additions, function: Callable[..., T], /, *arguments: Any, **keywords: Any
+) -> T:
     with separate_scope(additions), _THREAD_PATCHES:
         return function(*arguments, **keywords)
 
@@ -109,7 +110,7 @@ def _starting_thread(start: Callable[..., None]) -> Callable[..., None]:
     return wrapper
 
 
-def _submitting_task(submit: Callable[..., T]) -> Callable[..., T]:
+def _submitting_task[T](submit: Callable[..., T]) -> Callable[..., T]:
     @wraps(submit)
     def wrapper(pool: object, /, *arguments: Any, **keywords: Any) -> T:
         if (additions := _ADDITIONS.get()) and (arguments or "func" in keywords):
@@ -120,7 +121,7 @@ def _submitting_task(submit: Callable[..., T]) -> Callable[..., T]:
     return wrapper
 
 
-def _outside_blocks(method: Callable[..., T]) -> Callable[..., T]:
+def _outside_blocks[T](method: Callable[..., T]) -> Callable[..., T]:
     """Wrap a method that starts the threads of a pool, which will also serve other callers."""
     return separate_scope()(method)
 

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from enum import Enum
-from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from ..models.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
-
-S = TypeVar("S")
-Step_co = TypeVar("Step_co", covariant=True)
 
 
 class Verdict(Enum):
@@ -23,14 +20,14 @@ class Verdict(Enum):
 
 
 @dataclass(frozen=True)
-class DfsResult(Generic[Step_co]):
+class DfsResult[Step]:
     """The verdict, and the order if one was found."""
 
     verdict: Verdict
-    moves: tuple[Step_co, ...] = ()
+    moves: tuple[Step, ...] = ()
 
 
-class SearchSpace(Protocol[S, Step_co]):
+class SearchSpace[S, Step](Protocol):
     """The states and legal steps of one ordering problem."""
 
     def is_goal(self, state: S, /) -> bool:
@@ -39,7 +36,7 @@ class SearchSpace(Protocol[S, Step_co]):
     def key(self, state: S, /) -> Hashable:
         """Identify a state; of states with equal keys only the first is expanded."""
 
-    def successors(self, state: S, /) -> Iterator[tuple[Sequence[Step_co], S]]:
+    def successors(self, state: S, /) -> Iterator[tuple[Sequence[Step], S]]:
         """Yield steps with the state that they lead to, most promising first.
 
         The generator resumes only after that state has failed, so it may mutate, yield and undo.
@@ -54,13 +51,13 @@ class Expiring(Protocol):
         """Whether no time is left."""
 
 
-def depth_first(
-    space: SearchSpace[S, Step_co], start: S, limit: int, deadline: Expiring | None = None
-) -> DfsResult[Step_co]:
+def depth_first[S, Step](
+    space: SearchSpace[S, Step], start: S, limit: int, deadline: Expiring | None = None
+) -> DfsResult[Step]:
     """Find steps from the start to a goal, expanding at most `limit` states."""
     seen: set[Hashable] = set()
-    path: list[Sequence[Step_co]] = []
-    stack: list[Iterator[tuple[Sequence[Step_co], S]]] = [iter([((), start)])]
+    path: list[Sequence[Step]] = []
+    stack: list[Iterator[tuple[Sequence[Step], S]]] = [iter([((), start)])]
     while stack:
         if (successor := next(stack[-1], None)) is None:
             stack.pop()

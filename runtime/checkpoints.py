@@ -7,11 +7,9 @@ may raise to abort the computation. Elsewhere, and in other threads, a checkpoin
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Final, TypeVar
+from typing import Final
 
 from ..models.lazy_dataclass import dataclass
-
-T = TypeVar("T")
 
 # Work between two checks. One unit is a few microseconds, such as creating one variable.
 _INTERVAL: Final = 64
@@ -47,7 +45,7 @@ def checkpoint(work: int = 1) -> None:
                 check()
 
 
-def with_checkpoints(items: Iterable[T], work: int = 4) -> Iterator[T]:
+def with_checkpoints[T](items: Iterable[T], work: int = 4) -> Iterator[T]:
     """Yield items, with a checkpoint before each."""
     for item in items:
         checkpoint(work)

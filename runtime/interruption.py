@@ -11,7 +11,7 @@ class Interruption:
 
     occurred = False
 
-    def __enter__(self) -> "Interruption":
+    def __enter__(self) -> Interruption:
         """Return the object itself."""
         return self
 

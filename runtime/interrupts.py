@@ -5,7 +5,7 @@ from __future__ import annotations
 import _thread
 import weakref
 from contextvars import copy_context
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from .deadline import is_cancelled
 from .held_interrupts import allowing_interrupts
@@ -13,13 +13,12 @@ from .held_interrupts import allowing_interrupts
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-T = TypeVar("T")
 
 # The longest delay, in seconds, before a Ctrl-C is handled.
 POLL_SECONDS = 0.1
 
 
-def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[T, bool]:
+def run_interruptibly[T](work: Callable[[], T], stop: Callable[[], None]) -> tuple[T, bool]:
     """Run `work`; return its result and whether Ctrl-C was received.
 
     Parameters
@@ -67,7 +66,7 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     return results[0], interrupted
 
 
-def run_to_the_end(work: Callable[[], T]) -> tuple[T, bool]:
+def run_to_the_end[T](work: Callable[[], T]) -> tuple[T, bool]:
     """Run short work to completion; return its result and whether Ctrl-C was received.
 
     Raises

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Final, Self
 
 from ..models.notes import Note
 from .deadline import Deadline, OutOfTime, monotonic, peek_clock
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 
     from .progress import ProgressListener
 
-T = TypeVar("T")
 
 UNFINISHED: Final = "finish the baseline (its result is partial)"
 """What `omit` records if a baseline was cut short."""
@@ -143,7 +142,7 @@ class Timetable:
 
     # -- optional steps --
 
-    def optional(self, purpose: str, step: Callable[[], T], deadline: Deadline | None = None) -> T | None:
+    def optional[T](self, purpose: str, step: Callable[[], T], deadline: Deadline | None = None) -> T | None:
         """Run a step, and abort it at a deadline (`before_output` by default); None if it is aborted.
 
         All steps together may overrun by a short grace period, so that small answers are always complete.

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Final, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ..models.lazy_dataclass import dataclass
 
@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from concurrent.futures import Executor
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
 # The units that are charged for each kind of work.
 READING: Final = 2e-4  # reading the clock
@@ -79,7 +77,7 @@ def thread_pool(workers: int) -> Executor:
     from concurrent.futures import Executor, Future, ThreadPoolExecutor
 
     class Inline(Executor):
-        def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+        def submit[**P, T](self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
             future: Future[T] = Future()
             future.set_result(fn(*args, **kwargs))
             return future

@@ -3,15 +3,13 @@
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from ..framework.events.objects import ObjectStore
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.base import KubeModel
 from ..models.kubernetes.pod import Pod, PodSpec
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass
-
-M = TypeVar("M", bound=KubeModel)
 
 _MAX_CACHED_SPECS: Final = 1024
 
@@ -151,6 +149,6 @@ class Admission:
         return admitted.stored.spec
 
 
-def _with_fields_set(part: M, names: Iterable[str]) -> M:
+def _with_fields_set[M: KubeModel](part: M, names: Iterable[str]) -> M:
     """Return a part of an object with some fields marked as explicitly set, regardless of their values."""
     return part.model_copy(update={name: getattr(part, name) for name in names})

@@ -130,7 +130,7 @@ class GreedyScheduler:
             self._failed[cls] = cycle
         return cycle
 
-    def _cache_key(self, state: LiveState, allowed: tuple[int, ...]) -> "Hashable":
+    def _cache_key(self, state: LiveState, allowed: tuple[int, ...]) -> Hashable:
         """Return the cache key of a failed cycle, given each budget's remaining allowance."""
         return self._world.index.revision, state.version, state.nominations_version, allowed
 

@@ -11,7 +11,7 @@ The inherited arrays (`allocatable`, `usage`, `nonzero`, `count_class_of`, ...) 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from copy import copy
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self
 
 import numpy as np
 
@@ -39,7 +39,6 @@ if TYPE_CHECKING:
 
 _EXACT_IN_64_BITS = 2**55  # as in `Cluster`: sums and scores of smaller amounts fit in int64
 
-T = TypeVar("T")
 OccupiedSlots = Callable[[], tuple[Iterable[int], "NDArray[np.int32]"]]
 """Returns the slots that hold a pod, and each slot's node."""
 
@@ -48,7 +47,7 @@ class LiveCluster(Cluster):
     """A cluster index whose nodes can be changed, and to which pod slots can be added."""
 
     occupied_slots: OccupiedSlots
-    _views: tuple["_CurrentCluster", ...] = ()
+    _views: tuple[_CurrentCluster, ...] = ()
 
     def refresh(self, snapshot: Snapshot, occupied_slots: OccupiedSlots, *, nodes_changed: bool) -> None:
         """Show users' plugins the current objects and time.
@@ -240,7 +239,7 @@ class _CurrentCluster(LiveCluster):
     def was_read(self) -> bool:
         return any(name in vars(self) for name in _CHANGING)
 
-    def memo(self, key: Hashable, make: Callable[[], T]) -> T:
+    def memo[T](self, key: Hashable, make: Callable[[], T]) -> T:
         return self.source.memo(key, make)
 
     @cached_property
@@ -358,7 +357,7 @@ class LiveState(State):
         self._counters = Counters(CountClassMembers(self.cluster.count_class_of), len(self.pod_count))
         self.dirty_nodes = DirtyNodes()
 
-    def fork(self, cluster: LiveCluster) -> "LiveState":
+    def fork(self, cluster: LiveCluster) -> LiveState:
         """Return an independent copy on a fork of the cluster."""
         other = self.copy()
         other.cluster = cluster

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from functools import cached_property
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from .effects import Effects
     from .job_kinds import JobKind, JobKinds
 
-Targets: TypeAlias = "Mapping[str, str]"
-Job: TypeAlias = "tuple[Sequence[QueuedPod], JobKind]"
+type Targets = "Mapping[str, str]"
+type Job = "tuple[Sequence[QueuedPod], JobKind]"
 
 
 class LiveRound:

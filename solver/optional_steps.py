@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Self, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Self, cast
 
 from ..runtime.deadline import NEVER, Deadline, OutOfTime
 from ..runtime.held_interrupts import allowing_interrupts
@@ -14,11 +14,10 @@ from .failures import collecting_errors, containing_errors, report
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-T = TypeVar("T")
-Steps: TypeAlias = "Sequence[Callable[[], Any]]"
+type Steps = "Sequence[Callable[[], Any]]"
 
 
-def _result_of(step: Callable[[], T], deadline: Deadline) -> tuple[T | None, list[str]]:
+def _result_of[T](step: Callable[[], T], deadline: Deadline) -> tuple[T | None, list[str]]:
     """Return a step's result, and the notes on its internal errors."""
     with collecting_errors() as notes, containing_errors(), suppress(OutOfTime), deadline.enforced():
         if not deadline.expired:
@@ -73,7 +72,7 @@ class OptionalSteps:
             if chain.process is not None:
                 chain.process.close()
 
-    def result(self, step: Callable[[], T], by: Deadline | None = None) -> T | None:
+    def result[T](self, step: Callable[[], T], by: Deadline | None = None) -> T | None:
         """Return a step's result; None if it is in no chain, or not there by the deadline."""
         if (chain := next((each for each in self._chains if step in each.steps), None)) is None:
             return None

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from itertools import accumulate
 from math import inf
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ..runtime.deadline import NEVER, Deadline, monotonic
 from ..runtime.interrupts import run_to_the_end
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from ..models.plan import Stats
     from .options import SolveOptions
 
-T = TypeVar("T")
 
 #: The share of a work limit for the steps after the search, and the most time for a note.
 OPTIONAL_SHARE: Final = 0.1
@@ -134,7 +133,7 @@ class RoundClock(Timetable):
             Deadline.after(min(OPTIONAL_SHARE * self.time_limit, self.end.remaining))
         ).remaining
 
-    def to_the_end(self, work: Callable[[], T]) -> T:
+    def to_the_end[T](self, work: Callable[[], T]) -> T:
         """Run a step that the answer needs, deferring the first Ctrl-C."""
         with bulk_allocation():  # a full garbage collection costs as much as building the plan
             result, interrupted = run_to_the_end(work)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Protocol, Self, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, Self
 
 from ..runtime.deadline import Deadline, OutOfTime
 from ..runtime.memory import collection_paused
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
 
     from .options import SolveOptions
 
-T = TypeVar("T")
 
 # With fewer pods to place, a process costs more than it saves.
 _MIN_PODS: Final = 500
@@ -43,7 +42,7 @@ class ExpectedEnd(NamedTuple):
     at: float
 
 
-class SpareCoreTask(Generic[T]):
+class SpareCoreTask[T]:
     """The result of a function without side effects, which must not be None. Use it as a context manager.
 
     If `forked`, a child process computes it at once. Otherwise, or if that process is lost, this one does on

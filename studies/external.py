@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from ..instances.inputs.placements import parse_placements, returned_placements
 from ..instances.profiles import names_configuration
@@ -41,7 +41,6 @@ if TYPE_CHECKING:
     from ..models.plan import Plan
     from .user_code import UserCode
 
-T = TypeVar("T")
 SchedulerFunction = Callable[[Snapshot], Any]
 """Returns a mapping from pod to node, or to None for a victim, or a `Solution`."""
 PYTHON_PREFIX: Final = "python:"  # the prefix of a scheduler that is a Python function
@@ -231,7 +230,7 @@ class ExternalScheduler:
         output, seconds = self._output_of(snapshot_json(snapshot))
         return parse_placements(snapshot, source, [(source, output)]), seconds
 
-    def call(self, job: Callable[[SchedulerFunction | None], T], *, is_timed: bool = True) -> T:
+    def call[T](self, job: Callable[[SchedulerFunction | None], T], *, is_timed: bool = True) -> T:
         """Run a job in another process, with the Python function, or with None if the scheduler is greedy.
 
         The process has the active extensions, but those that only steer greedy are left to a function.

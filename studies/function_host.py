@@ -16,7 +16,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from pkgutil import resolve_name
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..models.extensions import ACTIVE, INHERITED, Extension, registered
 from ..models.tiers import CUSTOM_TIERS
@@ -28,7 +28,6 @@ from .user_code import has_imported_code, register
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-T = TypeVar("T")
 
 _START_UP_SECONDS: Final = 60.0  # for the user's imports, unless the timeout is longer
 _may_fork = False
@@ -101,7 +100,7 @@ class FunctionHost:
         """See `Service`."""
         self._group.close()
 
-    def call(self, job: Callable[[Any], T], timeout: float, *, is_timed: bool = True) -> T:
+    def call[T](self, job: Callable[[Any], T], timeout: float, *, is_timed: bool = True) -> T:
         """Return `job(function)`; raise ProgramFailure after a crash, or `timeout` seconds of the job."""
         group, process = self._group, self._process
         assert process.stdin is not None

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from pydantic import BaseModel, ValidationError
 
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
     from .external import ExternalScheduler
 
-T = TypeVar("T")
 _FILE: Final = "outputs.json"
 
 
@@ -44,7 +43,7 @@ def without_outputs(scheduler: ExternalScheduler, patterns: Collection[str]) -> 
     return replace(scheduler, sources=tuple(kept))
 
 
-def watching_outputs(
+def watching_outputs[T](
     scheduler: ExternalScheduler, run: Callable[[ExternalScheduler], T]
 ) -> tuple[T, tuple[str, ...]]:
     """Run the code that the study has hashed; return the result, and the outputs that this reveals."""

@@ -10,7 +10,7 @@ import os
 import threading
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Protocol
 from uuid import uuid4
 
 if TYPE_CHECKING:
@@ -27,8 +27,6 @@ class Service(Protocol):
     def close(self) -> None:
         """End its processes."""
 
-
-S = TypeVar("S", bound=Service)
 
 _SCOPE: Final[ContextVar[str | None]] = ContextVar("scope", default=None)
 _IDLE: Final[list[tuple[int, str, Hashable, Any]]] = []
@@ -64,7 +62,7 @@ def close_services(scope: str) -> None:
 
 
 @contextmanager
-def borrowed(key: Hashable, start: Callable[[], S]) -> Iterator[S]:
+def borrowed[S: Service](key: Hashable, start: Callable[[], S]) -> Iterator[S]:
     """Yield an idle service with this key, or else a new one."""
     scope = _SCOPE.get()
     service: S | None = _take(lambda *entry: entry == (scope, key))

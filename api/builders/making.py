@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ...models.kubernetes.meta import KubeObject
 from ...models.validation.reading import read
@@ -10,10 +10,8 @@ from ...models.validation.reading import read
 if TYPE_CHECKING:
     from .values import Document
 
-T = TypeVar("T", bound=KubeObject)
 
-
-def build_object(model: type[T], document: Document) -> T:
+def build_object[T: KubeObject](model: type[T], document: Document) -> T:
     """Convert a manifest to an object.
 
     Raises

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-Document: TypeAlias = "dict[str, Any]"
+type Document = "dict[str, Any]"
 """An object in manifest form."""
 
 NOW: Final = datetime(2026, 3, 1, 12, 0, tzinfo=UTC)

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from .world import HOST, RACK, SERIAL, ZONE, Node, NodeGroup, Pod, Rule, Shape, Workload, World
 
 if TYPE_CHECKING:
     from random import Random
 
-T = TypeVar("T")
 
 FEATURES: Final = {
     "daemons": 0.45,
@@ -154,7 +153,7 @@ class Generator:
     def _sometimes(self, feature: str, share: float) -> bool:
         return self._has(feature) and self._rng.random() < (0.8 if feature in self._theme else share)
 
-    def _pick(self, *options: T) -> T:
+    def _pick[T](self, *options: T) -> T:
         return self._rng.choice(options)
 
     def _some_zones(self) -> tuple[str, ...]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import chain, combinations, permutations, product
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import kubestow as ks
 
@@ -20,13 +20,12 @@ if TYPE_CHECKING:
     from .referee import Referee
     from .world import World
 
-T = TypeVar("T")
 
 GOALS: Final[tuple[MoveGoal, ...]] = ("admit", "admit", "free-nodes", "cheapest", "pack", "spread", "skew")
 _MAX_EXTRA_MOVES: Final = 3
 
 
-def subsets(items: Sequence[T], max_size: int | None = None) -> Iterator[tuple[T, ...]]:
+def subsets[T](items: Sequence[T], max_size: int | None = None) -> Iterator[tuple[T, ...]]:
     """Yield the subsets of some items, smallest first."""
     sizes = range(1 + (len(items) if max_size is None else max_size))
     return chain.from_iterable(combinations(items, size) for size in sizes)

@@ -5,7 +5,7 @@ down to the first tier in which their values differ, and no further.
 """
 
 import math
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 MAX_LOSS: Final = 0.005
 """The share of the reference's value that the first differing tier may lose."""
@@ -30,14 +30,14 @@ class TierResult(NamedTuple):
         """Whether a value is better than this tier's bound allows."""
         return self.bound is not None and self.prefers(value, self.bound)
 
-    def has_tighter_bound_than(self, other: "TierResult") -> bool:
+    def has_tighter_bound_than(self, other: TierResult) -> bool:
         """Whether this bound excludes more values than the other. Any bound is tighter than none."""
         if other.bound is None:
             return self.bound is not None
         return self.bound_excludes(other.bound)
 
 
-Tiers: TypeAlias = tuple[TierResult, ...]
+type Tiers = tuple[TierResult, ...]
 
 
 def comparable_tiers(first: Tiers, second: Tiers) -> list[tuple[TierResult, TierResult]]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from random import Random
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
@@ -13,7 +13,7 @@ from kubestow.models.snapshot import Snapshot
 
 from ..gate.fragmented import resources, running_pod
 
-Tiers: TypeAlias = Sequence[Tier | PurchaseTier]
+type Tiers = Sequence[Tier | PurchaseTier]
 
 _NODE_CPUS: Final = 16
 _GROUP_LABEL: Final = "node.kubernetes.io/instance-type"

@@ -175,7 +175,7 @@ def _minimal_cover(masks: list[tuple[Reason, Bools]]) -> list[Reason]:
     unusable = np.any([mask for reason, mask in masks if reason.kind in NODE_PROPERTY_KINDS], axis=0)
 
     def matters(reason: Reason, mask: Bools) -> bool:
-        return reason.kind in NODE_PROPERTY_KINDS or unusable.all() or bool((mask & ~unusable).any())
+        return reason.kind in NODE_PROPERTY_KINDS or bool(unusable.all() or (mask & ~unusable).any())
 
     n_excluding = np.sum([mask for _, mask in masks], axis=0)
     minimal = []

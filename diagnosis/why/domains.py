@@ -81,7 +81,7 @@ def _counts(subject: Subject, core: Sequence[Reason], keys: Sequence[str]) -> li
     for name, inside in _domains(subject, keys):
         running = int(np.count_nonzero(inside[running_nodes]))
         has_member_elsewhere = not inside[fixed_member_nodes].all()
-        room = 0 if has_member_elsewhere else int(min(n_members, capacity[inside].sum()))
+        room = 0 if has_member_elsewhere else min(n_members, int(capacity[inside].sum()))
         row = {
             "key": ",".join(keys),
             "domain": name,

@@ -32,7 +32,7 @@ _MAX_RUNNING_PAIRS: Final = 5_000_000
 _DECIDING_HOOKS: Final = ("pre_filter", "filter_all", "fork", "check", "possible_nodes", "always_rejects")
 
 
-def plugin_keys(cluster: "Cluster") -> list[Hashable] | None:
+def plugin_keys(cluster: Cluster) -> list[Hashable] | None:
     """Return a key for each pod of a cluster that has its built-in classes; None if they need no split.
 
     It also sets `cluster.unmerged_by`.
@@ -72,7 +72,7 @@ def _needs_single_pods(factory: type[Plugin]) -> bool:
     )
 
 
-def _trait_keys(extension: Extension, cluster: "Cluster") -> list[Hashable]:
+def _trait_keys(extension: Extension, cluster: Cluster) -> list[Hashable]:
     assert extension.traits is not None
     keys = list(map(attributed(str(extension), extension.traits), cluster.pods))
     try:
@@ -82,7 +82,7 @@ def _trait_keys(extension: Extension, cluster: "Cluster") -> list[Hashable]:
     return keys
 
 
-def _verdict_keys(factory: type[StaticFilter], cluster: "Cluster") -> Iterator[Hashable]:
+def _verdict_keys(factory: type[StaticFilter], cluster: Cluster) -> Iterator[Hashable]:
     """Yield a number for each pod, which is shared only by pods with equal verdicts."""
     plugins = {name: factory(cluster, each.args(factory.name)) for name, each in cluster.profiles.items()}
     default = next(iter(plugins.values()))

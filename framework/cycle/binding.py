@@ -38,7 +38,7 @@ _POINT_NAMES: Final = {RESERVE: "Reserve", PRE_BIND: "PreBind"}
 class Binding:
     """The outcome of a profile's Reserve and PreBind, which does not depend on the node."""
 
-    def __init__(self, cluster: "Cluster", profile: Profile) -> None:
+    def __init__(self, cluster: Cluster, profile: Profile) -> None:
         self._cluster = cluster
         self._profile = profile
         self._missing_state_error = self._find_missing_state_error()
@@ -80,7 +80,7 @@ class Binding:
             for claim in claims
         )
 
-    def error(self, state: "State", i: int) -> Status | None:
+    def error(self, state: State, i: int) -> Status | None:
         """Return the error with which binding pod i fails, or None if it succeeds."""
         return self._missing_state_error or self._volume_error(i) or self._claim_error(state, i)
 
@@ -101,7 +101,7 @@ class Binding:
             return _failed(PRE_BIND, names.VOLUME_BINDING, "no pod volumes found for node")
         return _failed(PRE_BIND, names.VOLUME_BINDING, NOT_ASSUMED) if claims.unbound else None
 
-    def _claim_error(self, state: "State", i: int) -> Status | None:
+    def _claim_error(self, state: State, i: int) -> Status | None:
         """Return the error if no devices were chosen for one of the pod's ResourceClaims, or None."""
         if not (self._devices_not_chosen or self._devices_not_reserved) or state.claims is None:
             return None

@@ -62,7 +62,7 @@ class CandidateCost(NamedTuple):
     name: int
 
 
-def cost_of(cluster: "Cluster", candidate: Candidate) -> CandidateCost:
+def cost_of(cluster: Cluster, candidate: Candidate) -> CandidateCost:
     """Return the cost of a candidate: the smallest is chosen."""
     victims = [cluster.pods[j] for j in candidate.victims]
     highest = victims[0].priority

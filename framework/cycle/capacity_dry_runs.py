@@ -62,9 +62,9 @@ class DryRunInputs(NamedTuple):
         The forced victim of each node, or `NO_POD`; None if no node has one.
     """
 
-    state: "State"
+    state: State
     i: int
-    pdb_tracker: "PdbTracker"
+    pdb_tracker: PdbTracker
     fit: NodeResourcesFit
     requests: ResourceRequests
     victims: PotentialVictims
@@ -157,7 +157,7 @@ class DryRunTable:
         for stored, values in zip(self._inputs, current, strict=True):
             stored[nodes] = values
 
-    def cheapest_node(self, cluster: "Cluster", nodes: Ints) -> int:
+    def cheapest_node(self, cluster: Cluster, nodes: Ints) -> int:
         """Return the one of some nodes whose result has the lowest `CandidateCost`."""
         if (loops := loops_for(cluster)) is not None:
             return loops.cheapest_node(nodes, self.costs, cluster.name_ranks)
@@ -260,7 +260,7 @@ def dry_run_table(inputs: DryRunInputs) -> DryRunTable:
 
 
 @cached(Dependency.NODES | Dependency.PODS | Dependency.START_TIMES)
-def _tables(cluster: "Cluster") -> dict[Hashable, DryRunTable]:
+def _tables(cluster: Cluster) -> dict[Hashable, DryRunTable]:
     return {}
 
 
@@ -289,18 +289,18 @@ def _reprieve(amounts: Ints, spare: Ints) -> Ints:
 
 
 @cached(Dependency.PODS, any_queue=True)
-def _usage(cluster: "Cluster", r: int) -> Ints:
+def _usage(cluster: Cluster, r: int) -> Ints:
     """Return what each pod uses of a resource or of `POD_SLOTS`, and then 0 for `NO_POD`; int64[P + 1]."""
     return np.append(np.ones(len(cluster.pods), dtype=np.int64) if r == POD_SLOTS else cluster.usage[:, r], 0)
 
 
 @cached(Dependency.PODS, any_queue=True)
-def _weights(cluster: "Cluster") -> Ints:
+def _weights(cluster: Cluster) -> Ints:
     """Return each pod's priority plus `OFFSET`; int64[P]."""
     return importance_of(cluster).priorities + OFFSET
 
 
 @cached(Dependency.PODS | Dependency.START_TIMES, any_queue=True)
-def _earliness(cluster: "Cluster") -> Ints:
+def _earliness(cluster: Cluster) -> Ints:
     """Return a positive number for each pod: the higher its priority and the older it is, the higher."""
     return len(cluster.pods) + 1 - importance_of(cluster).age_ranks

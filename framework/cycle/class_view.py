@@ -94,7 +94,7 @@ class _LocalScorer(NamedTuple):
 class StaticScores:
     """A cache of the `StaticRanking`s of one framework. `nodes` holds the indices of all nodes."""
 
-    def __init__(self, scorers: Sequence[ScorePlugin], profile: "Profile", name_ranks: Ints) -> None:
+    def __init__(self, scorers: Sequence[ScorePlugin], profile: Profile, name_ranks: Ints) -> None:
         self.nodes: Ints = np.arange(len(name_ranks), dtype=np.int64)
         self._scorers = [plugin for plugin in scorers if plugin.scope is Scope.NODE]
         self._weights = profile.weights
@@ -164,7 +164,7 @@ class ClassView:
     )
 
     def __init__(
-        self, scorers: list[ScorePlugin], profile: "Profile", cycle_state: "CycleState", static: StaticScores
+        self, scorers: list[ScorePlugin], profile: Profile, cycle_state: CycleState, static: StaticScores
     ) -> None:
         static_ranking = static.of(cycle_state.pod)
         self._static_ranks = static_ranking.ranks
@@ -212,7 +212,7 @@ class ClassView:
         mask: Bools = self.ranks != INFEASIBLE
         return mask
 
-    def _sharing_key(self, cycle_state: "CycleState", static_ranking: StaticRanking) -> Hashable | None:
+    def _sharing_key(self, cycle_state: CycleState, static_ranking: StaticRanking) -> Hashable | None:
         """Return a key made of everything that the view's results depend on; None if that is unknown."""
         # Built-in plugins keep their local data for the framework's lifetime, and use one object for
         # equal data. Its id therefore identifies it. A custom plugin makes no such promise.
@@ -245,7 +245,7 @@ class ClassView:
         elif data is not None:
             self._local_scorers.append(_LocalScorer(plugin, data, weight))
 
-    def _filter_static(self, cycle_state: "CycleState", nodes: int | slice) -> None:
+    def _filter_static(self, cycle_state: CycleState, nodes: int | slice) -> None:
         """Run the static filters, which ignore other pods, on one node or a range."""
         # The data of such a plugin is its verdict for every node.
         verdicts = [data[nodes] for plugin, data in cycle_state.active_filters if plugin.scope is Scope.NODE]
@@ -256,8 +256,8 @@ class ClassView:
     def refresh(
         self,
         view_number: int,
-        cycle_state: "CycleState",
-        state: "State",
+        cycle_state: CycleState,
+        state: State,
         changed_nodes: DirtyNodes,
         loads: LoadCache,
     ) -> None:
@@ -300,7 +300,7 @@ class ClassView:
                 stale, loads.points(view_number, state, stale, partial(self._evaluate, cycle_state, state))
             )
 
-    def _rank_by_loop(self, cycle_state: "CycleState", state: "State", dirty: list[int] | None) -> bool:
+    def _rank_by_loop(self, cycle_state: CycleState, state: State, dirty: list[int] | None) -> bool:
         """Re-evaluate some nodes, or all, if a compiled loop covers this class; return whether one does."""
         cluster = state.cluster
         if (loops := loops_for(cluster)) is None:
@@ -322,9 +322,7 @@ class ClassView:
         )
         return True
 
-    def _catch_up(
-        self, cycle_state: "CycleState", state: "State", changed_nodes: DirtyNodes
-    ) -> list[int] | None:
+    def _catch_up(self, cycle_state: CycleState, state: State, changed_nodes: DirtyNodes) -> list[int] | None:
         """Read both logs and update the static mask. Return the nodes to re-evaluate, or None for all."""
         pods_changed = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
@@ -341,7 +339,7 @@ class ClassView:
             self.ranks[n] = INFEASIBLE
         return None if pods_changed is None else [*pods_changed, *fields_changed]
 
-    def _evaluate(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> NodeResults:
+    def _evaluate(self, cycle_state: CycleState, state: State, nodes: Ints) -> NodeResults:
         """Run the local filters, and the local scorers on the nodes that pass."""
         i, filters = cycle_state.pod, _local_filters(cycle_state)
         if len(nodes) <= _MAX_FORKS and all(
@@ -357,7 +355,7 @@ class ClassView:
         points[passes] = self._points(cycle_state, state, nodes[passes])
         return passes, points
 
-    def _points(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> Ints:
+    def _points(self, cycle_state: CycleState, state: State, nodes: Ints) -> Ints:
         """Return the weighted sum of the local scores of some nodes that pass."""
         points = np.zeros(len(nodes), dtype=np.int64)
         for plugin, data, weight in self._local_scorers if len(nodes) else ():
@@ -390,7 +388,7 @@ class ClassView:
         return nodes.item(self.ranks[nodes].argmax()) if nodes.size else None
 
 
-def _local_filters(cycle_state: "CycleState") -> list[tuple[LocalFilter, Any]]:
+def _local_filters(cycle_state: CycleState) -> list[tuple[LocalFilter, Any]]:
     return [(plugin, data) for plugin, data in cycle_state.active_filters if isinstance(plugin, LocalFilter)]
 
 
@@ -410,7 +408,7 @@ class ClassViews:
     )
 
     def __init__(
-        self, scorers: list[ScorePlugin], profile: "Profile", name_ranks: Ints, max_bytes: int = _MAX_BYTES
+        self, scorers: list[ScorePlugin], profile: Profile, name_ranks: Ints, max_bytes: int = _MAX_BYTES
     ) -> None:
         self._scorers = scorers
         self._profile = profile
@@ -431,7 +429,7 @@ class ClassViews:
         for n in nodes.tolist():
             self._changed_nodes.record(n)
 
-    def of(self, cls: int, cycle_state: "CycleState", state: "State") -> ClassView | None:
+    def of(self, cls: int, cycle_state: CycleState, state: State) -> ClassView | None:
         """Return the up-to-date view of a class, given the PreFilter results of one of its pods.
 
         Return None if PreFilter rejected the pod.

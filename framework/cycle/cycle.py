@@ -135,7 +135,7 @@ class Cycle:
         return fit_error(n_considered, reasons, pre_filter=pre_filter, post_filter=", ".join(post))
 
 
-def schedule_one(framework: "Framework", state: "State", i: int, pdb_tracker: PdbTracker) -> Cycle:
+def schedule_one(framework: Framework, state: State, i: int, pdb_tracker: PdbTracker) -> Cycle:
     """Try to place pod i, without changing the state.
 
     Parameters
@@ -154,7 +154,7 @@ def schedule_one(framework: "Framework", state: "State", i: int, pdb_tracker: Pd
     return cycle
 
 
-def find_node(framework: "Framework", state: "State", i: int, within: Bools | None = None) -> Cycle:
+def find_node(framework: Framework, state: State, i: int, within: Bools | None = None) -> Cycle:
     """Filter and score nodes for pod i, without PostFilter and without changing the state.
 
     Parameters
@@ -190,7 +190,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
     return cycle
 
 
-def _choose_node(framework: "Framework", state: "State", cycle: Cycle) -> int | Status | None:
+def _choose_node(framework: Framework, state: State, cycle: Cycle) -> int | Status | None:
     """Return the best node; a `Status` if a scorer fails, and None if no node passes or a filter fails.
 
     The class's view is tried first. Filtering all nodes is slower, but gives the reasons that the message of
@@ -216,7 +216,7 @@ def _choose_node(framework: "Framework", state: "State", cycle: Cycle) -> int | 
 
 
 def _choose_among_all(
-    framework: "Framework", state: "State", cycle: Cycle, result: FilterResult | None
+    framework: Framework, state: State, cycle: Cycle, result: FilterResult | None
 ) -> int | Status | None:
     """Choose as `_choose_node` does, recording every node's results in `cycle`; reuse `result` if given."""
     totals = _filter_and_score(framework, state, cycle, result)
@@ -227,9 +227,7 @@ def _choose_among_all(
     return _select_host(framework.cluster, cycle.feasible, totals)
 
 
-def _choose_by_view(
-    framework: "Framework", view: "ClassView", state: "State", cycle: Cycle
-) -> int | Status | None:
+def _choose_by_view(framework: Framework, view: ClassView, state: State, cycle: Cycle) -> int | Status | None:
     """Return the best node by the view; None if no node passes, and a `Status` if a scorer fails."""
     i = cycle.pod
     if view.has_final_ranks and cycle.considered_nodes is None:
@@ -243,7 +241,7 @@ def _choose_by_view(
 
 
 def best_node(
-    framework: "Framework", view: "ClassView", state: "State", i: int, passed: Bools
+    framework: Framework, view: ClassView, state: State, i: int, passed: Bools
 ) -> int | Status | None:
     """Return the best of some feasible nodes; None if there is none, and a `Status` if a scorer fails."""
     if view.has_final_ranks:
@@ -258,7 +256,7 @@ def best_node(
 
 
 def _filter_and_score(
-    framework: "Framework", state: "State", cycle: Cycle, result: FilterResult | None = None
+    framework: Framework, state: State, cycle: Cycle, result: FilterResult | None = None
 ) -> Ints | Status | None:
     """Filter and score all nodes, and record the results in `cycle`.
 
@@ -282,14 +280,14 @@ def _filter_and_score(
     return cycle.totals
 
 
-def fill_in_details(framework: "Framework", state: "State", cycle: Cycle) -> None:
+def fill_in_details(framework: Framework, state: State, cycle: Cycle) -> None:
     """Fill in the verdicts and scores of a brief cycle; the state must be unchanged."""
     if cycle.brief:
         _filter_and_score(framework, state, cycle)
         cycle.brief = False
 
 
-def _bind(framework: "Framework", state: "State", cycle: Cycle, n: int) -> None:
+def _bind(framework: Framework, state: State, cycle: Cycle, n: int) -> None:
     """Record in `cycle` that its pod is bound to node n, or the error of Reserve or PreBind."""
     failed = framework.binding_error(state, cycle.pod)
     if failed is not None:
@@ -300,14 +298,14 @@ def _bind(framework: "Framework", state: "State", cycle: Cycle, n: int) -> None:
     cycle.allocations = framework.reserve(state, cycle.pod, n)
 
 
-def _select_host(cluster: "Cluster", nodes: Ints, totals: Ints | None) -> int:
+def _select_host(cluster: Cluster, nodes: Ints, totals: Ints | None) -> int:
     """Return the node with the highest total, the smallest name among equals."""
     best = nodes if totals is None else nodes.compress(totals == totals[totals.argmax()])
     return int(best[cluster.name_ranks[best].argmin()])
 
 
 def run_post_filter(
-    framework: "Framework", state: "State", cycle: Cycle, pdb_tracker: PdbTracker, *, ineligible: str = ""
+    framework: Framework, state: State, cycle: Cycle, pdb_tracker: PdbTracker, *, ineligible: str = ""
 ) -> None:
     """Run PostFilter: DynamicResources decides about claims, DefaultPreemption looks for victims.
 
@@ -346,7 +344,7 @@ def run_post_filter(
                 return
 
 
-def _pre_filter_ran(framework: "Framework", rejection: Status | None, plugin: str) -> bool:
+def _pre_filter_ran(framework: Framework, rejection: Status | None, plugin: str) -> bool:
     """Whether a plugin's PreFilter ran, given the status with which PreFilter rejected the pod, if any."""
     order = framework.profile.points[PRE_FILTER]
     if plugin not in order:
@@ -356,7 +354,7 @@ def _pre_filter_ran(framework: "Framework", rejection: Status | None, plugin: st
     return order.index(plugin) <= order.index(rejection.plugin)
 
 
-def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
+def apply(state: State, cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     """Apply a cycle's outcome: bind the pod, or nominate it and mark its victims as terminating.
 
     Pods of lower priority that were nominated to the node lose their nomination, unless all victims were
@@ -389,7 +387,7 @@ def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     return cleared
 
 
-def terminate(state: "State", victims: Iterable[int], pdb_tracker: PdbTracker) -> None:
+def terminate(state: State, victims: Iterable[int], pdb_tracker: PdbTracker) -> None:
     """Mark victims as terminating; they stay on their node for now.
 
     Those with a `min_priority_to_violate_pdb` (KEP-4664) use up a disruption of their PDBs at once, because

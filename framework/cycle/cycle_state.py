@@ -92,4 +92,4 @@ class CachedPreFilter:
 
     constant_data: dict[FilterPlugin, Any]
     order: PluginOrder
-    excluded_nodes: "Bools | None" = None
+    excluded_nodes: Bools | None = None

@@ -56,11 +56,11 @@ class Screening(NamedTuple):
 
 
 def screen(
-    framework: "Framework",
-    state: "State",
+    framework: Framework,
+    state: State,
     i: int,
-    result: "FilterResult",
-    pdb_tracker: "PdbTracker",
+    result: FilterResult,
+    pdb_tracker: PdbTracker,
     nodes: Bools,
 ) -> Screening:
     """Classify `nodes` (bool[N]), where preemption may help pod i; see `preempt` for the arguments."""
@@ -117,9 +117,7 @@ def screen(
     return Screening(promising, special, inputs)
 
 
-def inputs_of(
-    framework: "Framework", state: "State", i: int, pdb_tracker: "PdbTracker"
-) -> DryRunInputs | None:
+def inputs_of(framework: Framework, state: State, i: int, pdb_tracker: PdbTracker) -> DryRunInputs | None:
     """Return the inputs of pod i's dry runs; None if arithmetic on arrays cannot decide what fits."""
     fit = framework.resources_filter
     if fit is None or state.cluster.dtype is object:
@@ -130,7 +128,7 @@ def inputs_of(
     return DryRunInputs(state, i, pdb_tracker, fit, requests, potential_victims(state, i, pdb_tracker))
 
 
-def has_verdicts_in_bulk(cycle: "CycleState") -> bool:
+def has_verdicts_in_bulk(cycle: CycleState) -> bool:
     """Whether `verdicts_without_victims` can repeat the run of every filter."""
     return cycle.rejected is None and not (
         cycle.filters_sequentially

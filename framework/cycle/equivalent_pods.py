@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 
-def equivalence_key(cluster: "Cluster", state: "State", i: int) -> Hashable:
+def equivalence_key(cluster: Cluster, state: State, i: int) -> Hashable:
     """Return a key that is equal for pods that fit on the same nodes in the current state.
 
     Such pods are of one class, or differ only in unallocated claims with equal requests.
@@ -27,7 +27,7 @@ def equivalence_key(cluster: "Cluster", state: "State", i: int) -> Hashable:
     return info.cls if spec_ids is None else (info.cls_ignoring_claims, spec_ids)
 
 
-def _claim_spec_ids(cluster: "Cluster", state: "State", i: int) -> tuple[int, ...] | None:
+def _claim_spec_ids(cluster: Cluster, state: State, i: int) -> tuple[int, ...] | None:
     """Return an id for the requests of each of pod i's claims, in order.
 
     None if the requests alone do not decide: a claim is missing, allocated, reserved or owned by a group, or

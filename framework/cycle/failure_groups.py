@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 
 
 def failure_reasons(
-    framework: "Framework",
-    state: "State",
+    framework: Framework,
+    state: State,
     i: int,
-    result: "FilterResult",
-    pdb_tracker: "PdbTracker",
+    result: FilterResult,
+    pdb_tracker: PdbTracker,
     dry_run_on: Callable[[int], Status],
     nodes: Bools,
 ) -> Counter[str]:

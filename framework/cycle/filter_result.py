@@ -48,7 +48,7 @@ class FilterRun(NamedTuple):
     shortages: Sequence[tuple[str, Bools]] = ()
 
     def count_reasons(
-        self, state: "State", i: int, nodes: Bools, status_on: Callable[[int], Status], counts: Counter[str]
+        self, state: State, i: int, nodes: Bools, status_on: Callable[[int], Status], counts: Counter[str]
     ) -> None:
         """Add the reasons of some rejected nodes to `counts`; `status_on` is called for few of them."""
         plugin, data, verdicts = self.plugin, self.data, self.verdicts
@@ -105,7 +105,7 @@ class FilterResult:
         The nodes that passed all `runs`.
     """
 
-    def __init__(self, cycle: CycleState, state: "State", static: StaticResult) -> None:
+    def __init__(self, cycle: CycleState, state: State, static: StaticResult) -> None:
         self.cycle_state = cycle
         self.state = state
         self.static = static

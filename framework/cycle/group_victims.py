@@ -61,7 +61,7 @@ class VictimUnit:
         return (-self.priority, -self.type_rank, -len(self.pods) if self.grouped else 0, self.start)
 
 
-def nodes_with_atomic_groups(cluster: "Cluster", state: "State") -> Bools | None:
+def nodes_with_atomic_groups(cluster: Cluster, state: State) -> Bools | None:
     """Return the nodes with pods that are evicted with their groups, bool[N]; None without such groups."""
     members = _members(cluster)
     if not len(members):
@@ -72,7 +72,7 @@ def nodes_with_atomic_groups(cluster: "Cluster", state: "State") -> Bools | None
     return mask
 
 
-def units_of(cluster: "Cluster", state: "State", pods: Iterable[int]) -> list[VictimUnit]:
+def units_of(cluster: Cluster, state: State, pods: Iterable[int]) -> list[VictimUnit]:
     """Return the victim units of some running pods, the most important first.
 
     The unit of a group that is evicted as a whole also contains its pods on other nodes.
@@ -92,7 +92,7 @@ def units_of(cluster: "Cluster", state: "State", pods: Iterable[int]) -> list[Vi
     return sorted(units, key=lambda unit: unit.rank)
 
 
-def lower_units_on(state: "State", n: int, priority: int) -> dict[tuple[int, ...], list[int]]:
+def lower_units_on(state: State, n: int, priority: int) -> dict[tuple[int, ...], list[int]]:
     """Map the pods of each unit below a priority to those of them on node n, the most important first."""
     cluster, pods = state.cluster, state.cluster.pods
     members = _members(cluster)
@@ -103,7 +103,7 @@ def lower_units_on(state: "State", n: int, priority: int) -> dict[tuple[int, ...
     return {unit: [j for j in unit if state.node_of[j] == n] for unit in units}
 
 
-def _unit(cluster: "Cluster", state: "State", group: Group) -> VictimUnit:
+def _unit(cluster: Cluster, state: State, group: Group) -> VictimUnit:
     pods = tuple(j for j in group.members if state.node_of[j] >= 0)
     infos = [cluster.pods[j] for j in pods]
     group_priorities = [] if group.priority is None else [group.priority]
@@ -112,7 +112,7 @@ def _unit(cluster: "Cluster", state: "State", group: Group) -> VictimUnit:
     return VictimUnit(pods, priority, grouped=True, start=start, ranks_as_tree=isinstance(group, Composite))
 
 
-def _atomic_group(cluster: "Cluster", j: int) -> Group | None:
+def _atomic_group(cluster: Cluster, j: int) -> Group | None:
     """Return the group that pod j is evicted with, None if it is evicted by itself."""
     if not cluster.release.whole_groups:
         return None
@@ -121,7 +121,7 @@ def _atomic_group(cluster: "Cluster", j: int) -> Group | None:
 
 
 @cached(Dependency.STRUCTURE)
-def _members(cluster: "Cluster") -> Ints:
+def _members(cluster: Cluster) -> Ints:
     """Return all pods that belong to a group that is evicted as a whole."""
     members = [p.index for p in cluster.pods_with_rare_fields if _atomic_group(cluster, p.index) is not None]
     return np.array(members, dtype=np.int64)

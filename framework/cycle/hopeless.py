@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .runtime import Framework
 
 
-def is_hopeless(framework: "Framework", state: "State", i: int, pdb_tracker: "PdbTracker") -> bool:
+def is_hopeless(framework: Framework, state: State, i: int, pdb_tracker: PdbTracker) -> bool:
     """Whether pod i's cycle is certain to fail and to change nothing. False leaves that open."""
     cluster = framework.cluster
     # PostFilter may deallocate a claim, and a failure may withdraw a nomination.

@@ -41,7 +41,7 @@ class Importance:
 
     __slots__ = ("age_ranks", "priorities", "ranks", "starts")
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self.priorities: Ints = pod_priorities(cluster)
         self.starts: Ints = np.array([microseconds(info.start) for info in cluster.pods], dtype=np.int64)
         self.ranks = self.age_ranks = _dense_ranks(self.starts, -self.priorities)
@@ -52,7 +52,7 @@ class Importance:
             self.ranks = _dense_ranks(self.starts, is_standalone, -self.priorities)
 
 
-def ranks_as_group(cluster: "Cluster", i: int) -> bool:
+def ranks_as_group(cluster: Cluster, i: int) -> bool:
     """Whether a pod that is evicted by itself outranks the standalone pods of its priority.
 
     kube-scheduler does not know the gangs of other systems.
@@ -62,12 +62,12 @@ def ranks_as_group(cluster: "Cluster", i: int) -> bool:
 
 
 @cached(Dependency.STRUCTURE, any_queue=True)
-def _foreign_groups(cluster: "Cluster") -> frozenset[str]:
+def _foreign_groups(cluster: Cluster) -> frozenset[str]:
     groups = cluster.snapshot.pod_groups
     return frozenset(group.key for group in groups if group.spec.translated_from not in (None, "Job"))
 
 
-def _dense_ranks(*keys: "Ints") -> "Ints":
+def _dense_ranks(*keys: Ints) -> Ints:
     """Rank from 1 by some keys, of which the last is the most significant. Equal keys get equal ranks."""
     order = np.lexsort(keys)
     starts_new_rank = np.ones(len(order), dtype=np.int64)
@@ -78,6 +78,6 @@ def _dense_ranks(*keys: "Ints") -> "Ints":
 
 
 @cached(Dependency.PODS | Dependency.START_TIMES, any_queue=True)
-def importance_of(cluster: "Cluster") -> Importance:
+def importance_of(cluster: Cluster) -> Importance:
     """Return the importance of a cluster's pods."""
     return Importance(cluster)

@@ -44,7 +44,7 @@ class LoadCache:
         return self._size
 
     def points(
-        self, cls: int, state: "State", nodes: Sequence[int], evaluate: Callable[[Ints], NodeResults]
+        self, cls: int, state: State, nodes: Sequence[int], evaluate: Callable[[Ints], NodeResults]
     ) -> list[Points]:
         """Return the points of each node, None for those that do not pass.
 
@@ -80,7 +80,7 @@ class LoadCache:
         self._of_node.clear()
         self._size = 0
 
-    def _follow(self, state: "State") -> None:
+    def _follow(self, state: State) -> None:
         """Forget the loads of the nodes that have changed since the last call."""
         log = state.dirty_nodes
         dirty = log.since(self._moment)
@@ -91,7 +91,7 @@ class LoadCache:
                 self._of_node.pop(n, None)
         self._moment = log.moment
 
-    def _number(self, state: "State", n: int) -> int:
+    def _number(self, state: State, n: int) -> int:
         """Read a node's load, and return its number."""
         allocatable = self._allocatable.get(n)
         if allocatable is None:

@@ -25,7 +25,7 @@ class NodeFilter:
 
     __slots__ = ("_forks", "_pod_dependent")
 
-    def __init__(self, cluster: "Cluster", state: "State", cycle: CycleState, n: int) -> None:
+    def __init__(self, cluster: Cluster, state: State, cycle: CycleState, n: int) -> None:
         self._forks: list[tuple[FilterPlugin, Any]] = []
         self._pod_dependent: list[tuple[FilterPlugin, Any]] = []
         for plugin, data in cycle.active_filters:

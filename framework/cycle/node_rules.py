@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-def node_rules_key(cluster: "Cluster", i: int) -> int:
+def node_rules_key(cluster: Cluster, i: int) -> int:
     """Return the number of the first class with equal node rules. With an extension, classes stay apart."""
     numbers, claimless_class = _numbers(cluster), cluster.pods[i].cls_ignoring_claims
     if (number := numbers.get(claimless_class)) is None:
@@ -27,7 +27,7 @@ def node_rules_key(cluster: "Cluster", i: int) -> int:
     return number
 
 
-def _rules(cluster: "Cluster", i: int) -> Hashable:
+def _rules(cluster: Cluster, i: int) -> Hashable:
     info = cluster.pods[i]
     spec = info.pod.spec
     required = spec.required_node_affinity
@@ -36,6 +36,6 @@ def _rules(cluster: "Cluster", i: int) -> Hashable:
 
 
 @cached(Dependency.NODES, any_queue=True)
-def _numbers(cluster: "Cluster") -> dict[Hashable, int]:
+def _numbers(cluster: Cluster) -> dict[Hashable, int]:
     """Return the table of `node_rules_key`, by class and by rules."""
     return {}

@@ -65,7 +65,7 @@ class RelevantPods:
 def verdicts_after(
     plugin: FilterPlugin,
     data: Any,
-    state: "State",
+    state: State,
     i: int,
     verdicts: Verdicts,
     nominees: tuple[Ints, Ints] = (NO_PODS, NO_PODS),

@@ -44,19 +44,19 @@ class RemainingLimits:
         The victims counted so far.
     """
 
-    cluster: "Cluster"
+    cluster: Cluster
     evictions: int | None
     violations: int | None
     remaining: list[int]
     evicted: set[int] = field(default_factory=set)
 
     @classmethod
-    def of(cls, cluster: "Cluster") -> "RemainingLimits":
+    def of(cls, cluster: Cluster) -> RemainingLimits:
         """Return the limits at the start of a round."""
         limits = cluster.snapshot.limits
         return cls(cluster, limits.evictions, limits.violations, [b.allowed for b in budgets(cluster)])
 
-    def copy(self) -> "RemainingLimits":
+    def copy(self) -> RemainingLimits:
         """Return an independent copy."""
         return replace(self, remaining=list(self.remaining), evicted=set(self.evicted))
 
@@ -86,7 +86,7 @@ class RemainingLimits:
 class _BudgetsToCharge(dict[int, list[int]]):
     """The PDBs that evicting each pod would charge, filled in on first use."""
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._cluster, self._shared = cluster, _charges_by_pod(cluster)
 
     def __missing__(self, i: int) -> list[int]:
@@ -118,7 +118,7 @@ class PdbTracker:
 
     __slots__ = ("_charged_pods", "_charges", "_tracker_number", "allowed", "budgets_to_charge", "limits")
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._tracker_number = next(_tracker_numbers)
         self.allowed = [budget.allowed for budget in budgets(cluster)]
         self._charged_pods: set[int] = set()
@@ -153,7 +153,7 @@ class PdbTracker:
         if self.limits is not None:
             self.limits.spend(victims)
 
-    def trial(self) -> "PdbTracker":
+    def trial(self) -> PdbTracker:
         """Return a tracker for a trial run.
 
         `count_evictions` on it leaves this tracker unchanged. A trial must not call `charge`, because the two
@@ -167,6 +167,6 @@ class PdbTracker:
 
 
 @cached(Dependency.PODS)
-def _charges_by_pod(cluster: "Cluster") -> dict[int, list[int]]:
+def _charges_by_pod(cluster: Cluster) -> dict[int, list[int]]:
     """Return the table of each pod's PDBs, which all trackers of a cluster share and fill."""
     return {}

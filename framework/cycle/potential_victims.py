@@ -61,7 +61,7 @@ class PotentialVictims:
         How often each row has been computed.
     """
 
-    def __init__(self, cluster: "Cluster", priority: int) -> None:
+    def __init__(self, cluster: Cluster, priority: int) -> None:
         self._importance, n_nodes = importance_of(cluster), cluster.n_nodes
         self._priority = priority
         self._rank_of = self._importance.ranks.data.__getitem__
@@ -84,14 +84,14 @@ class PotentialVictims:
         self.guards: Ints = np.full(n_nodes, NO_GUARD)
         self.versions: Ints = np.zeros(n_nodes, dtype=np.int64)
 
-    def follow(self, state: "State", pdb_tracker: "PdbTracker") -> None:
+    def follow(self, state: State, pdb_tracker: PdbTracker) -> None:
         """Invalidate the nodes whose pods or PDBs have changed since the last call."""
         if self._moment is not state.dirty_nodes.moment:
             self._follow_pods(state)
         if pdb_tracker.moment != self._pdb_moment:
             self._follow_pdbs(state, pdb_tracker)
 
-    def _follow_pods(self, state: "State") -> None:
+    def _follow_pods(self, state: State) -> None:
         cluster, pods_on = state.cluster, state.pods_by_node
         dirty = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
@@ -118,7 +118,7 @@ class PotentialVictims:
                 self._usage[:-1, n] = np.add.reduce(cluster.usage.take(lower, axis=0))
                 self._usage[POD_SLOTS, n] = self.has_pods[n] = len(lower)
 
-    def _follow_pdbs(self, state: "State", pdb_tracker: "PdbTracker") -> None:
+    def _follow_pdbs(self, state: State, pdb_tracker: PdbTracker) -> None:
         """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed."""
         allowed = np.array(pdb_tracker.allowed, dtype=np.int64)
         charged_pods = pdb_tracker.charged_pods
@@ -137,7 +137,7 @@ class PotentialVictims:
             lower = self._lower_on[n] = [j for j in self._pods_on[n] if is_lower[j]]
         return lower
 
-    def prepare(self, state: "State", pdb_tracker: "PdbTracker", nodes: Ints) -> None:
+    def prepare(self, state: State, pdb_tracker: PdbTracker, nodes: Ints) -> None:
         """Compute the rows of those of the given nodes that have no valid one."""
         for n in nodes[self._is_stale[nodes]].tolist():
             pods, n_violating, self.guards[n] = self._in_reprieve_order(state, pdb_tracker, n)
@@ -149,9 +149,7 @@ class PotentialVictims:
             self.versions[n] += 1
             self._is_stale[n] = False
 
-    def _in_reprieve_order(
-        self, state: "State", pdb_tracker: "PdbTracker", n: int
-    ) -> tuple[list[int], int, int]:
+    def _in_reprieve_order(self, state: State, pdb_tracker: PdbTracker, n: int) -> tuple[list[int], int, int]:
         """Return a node's evictable pods, how many of the first would violate a PDB, and its `guards`."""
         lower, guard = sorted(self._lower_priority_pods(n), key=self._rank_of), None
         if pdb_tracker.allowed:
@@ -166,7 +164,7 @@ class PotentialVictims:
         return lower, len(violating_pods), NO_GUARD if guard is None else guard
 
 
-def potential_victims(state: "State", i: int, pdb_tracker: "PdbTracker") -> PotentialVictims:
+def potential_victims(state: State, i: int, pdb_tracker: PdbTracker) -> PotentialVictims:
     """Return the current potential victims of pod i."""
     cluster, priority = state.cluster, state.cluster.pods[i].priority
     victims = recently_used(
@@ -177,5 +175,5 @@ def potential_victims(state: "State", i: int, pdb_tracker: "PdbTracker") -> Pote
 
 
 @cached(Dependency.NODES | Dependency.PODS | Dependency.START_TIMES)
-def _by_priority(cluster: "Cluster") -> dict[int, PotentialVictims]:
+def _by_priority(cluster: Cluster) -> dict[int, PotentialVictims]:
     return {}

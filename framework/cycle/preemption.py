@@ -119,8 +119,8 @@ class Preemption:
 
 
 def preempt(
-    framework: "Framework",
-    state: "State",
+    framework: Framework,
+    state: State,
     i: int,
     result: FilterResult,
     pdb_tracker: PdbTracker,
@@ -208,7 +208,7 @@ class _CandidateSearch:
 
     def __init__(
         self,
-        cluster: "Cluster",
+        cluster: Cluster,
         screening: Screening,
         dry_run_on: Callable[[int], Candidate | Status],
         min_candidates: int,
@@ -271,7 +271,7 @@ class _CandidateSearch:
 
 
 def _ineligible(
-    cluster: "Cluster", state: "State", i: int, result: FilterResult, skipped: Collection[int]
+    cluster: Cluster, state: State, i: int, result: FilterResult, skipped: Collection[int]
 ) -> str:
     """Return why pod i may not preempt; empty if it may."""
     info = cluster.pods[i]
@@ -294,7 +294,7 @@ def _ineligible(
 
 
 def dry_run(
-    framework: "Framework", state: "State", i: int, n: int, result: FilterResult, pdb_tracker: PdbTracker
+    framework: Framework, state: State, i: int, n: int, result: FilterResult, pdb_tracker: PdbTracker
 ) -> Candidate | Status:
     """Return the victims on node n, or a status if no eviction there helps."""
     cluster, pods = framework.cluster, framework.cluster.pods
@@ -334,7 +334,7 @@ class Guarded(Status):
     guard: int = 0
 
 
-def protected_victims_status(cluster: "Cluster", protected_pods: Collection[int]) -> Status:
+def protected_victims_status(cluster: Cluster, protected_pods: Collection[int]) -> Status:
     """Return the status of a node on which preemption fails because `protected_pods` may not be evicted."""
     if (guard := lowest_guard(cluster, protected_pods)) is None:
         return NOT_HELPFUL

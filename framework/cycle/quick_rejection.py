@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def verdicts_without_victims(
-    framework: "Framework", state: "State", i: int, run: "FilterRun", nodes: Bools
+    framework: Framework, state: State, i: int, run: FilterRun, nodes: Bools
 ) -> tuple[Verdicts, Ints]:
     """Repeat a filter's run for pod i without the pods of lower priority.
 

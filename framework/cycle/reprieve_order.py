@@ -25,16 +25,16 @@ if TYPE_CHECKING:
 
 
 @cached(Dependency.PODS, any_queue=True)
-def _has_guards(cluster: "Cluster") -> bool:
+def _has_guards(cluster: Cluster) -> bool:
     return any(info.min_priority_to_violate_pdb is not None for info in cluster.pods)
 
 
-def depends_on_terminating(cluster: "Cluster") -> bool:
+def depends_on_terminating(cluster: Cluster) -> bool:
     """Whether marking a pod as terminating can change the results of `protected` and `violating`."""
     return _has_guards(cluster) or never_evict_mask(cluster) is not None
 
 
-def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority: int) -> list[int]:
+def _guarded(cluster: Cluster, state: State, lower: Sequence[int], priority: int) -> list[int]:
     """Return the pods whose budgets a preemptor of this priority may not break (KEP-4664)."""
     if not _has_guards(cluster):
         return []
@@ -50,7 +50,7 @@ def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority:
 
 
 def protected(
-    cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, pdb_tracker: "PdbTracker"
+    cluster: Cluster, state: State, lower: Sequence[int], priority: int, pdb_tracker: PdbTracker
 ) -> frozenset[int]:
     """Return the pods that must stay: guarded pods whose PDBs are exhausted, and pods exempt from eviction.
 
@@ -78,14 +78,14 @@ def protected(
     return frozenset(protected_pods)
 
 
-def lowest_guard(cluster: "Cluster", pods: Collection[int]) -> int | None:
+def lowest_guard(cluster: Cluster, pods: Collection[int]) -> int | None:
     """Return the lowest priority that may violate the PDBs of one of some pods; None if none is guarded."""
     guards = (cluster.pods[j].min_priority_to_violate_pdb for j in pods)
     return min((priority for priority in guards if priority is not None), default=None)
 
 
 def violating(
-    cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, pdb_tracker: "PdbTracker"
+    cluster: Cluster, state: State, lower: Sequence[int], priority: int, pdb_tracker: PdbTracker
 ) -> frozenset[int]:
     """Return the pods whose eviction would violate a PDB if all of `lower` were evicted in order.
 

@@ -36,7 +36,7 @@ class ResourceRanking(NamedTuple):
 
 
 def resource_ranking(
-    filters: Sequence[tuple["LocalFilter", Any]], scorers: Sequence[tuple["ScorePlugin", Any, int]]
+    filters: Sequence[tuple[LocalFilter, Any]], scorers: Sequence[tuple[ScorePlugin, Any, int]]
 ) -> ResourceRanking | None:
     """Return the arguments for a class's local filters and scorers, or None if the loop does not cover them.
 

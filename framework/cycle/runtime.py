@@ -88,7 +88,7 @@ class Framework:
         Whether the latest cycle found no node, so that the next one will probably need all verdicts too.
     """
 
-    def __init__(self, cluster: "Cluster", profile: Profile) -> None:
+    def __init__(self, cluster: Cluster, profile: Profile) -> None:
         self.cluster = cluster
         self.profile = profile
         plugins: dict[str, Plugin] = {
@@ -159,7 +159,7 @@ class Framework:
         self.resources_filter = next((p for p in self._filters if isinstance(p, NodeResourcesFit)), None)
         self.device_filter = next((p for p in self._filters if isinstance(p, DynamicResources)), None)
 
-    def pre_filter(self, state: "State", i: int) -> CycleState:
+    def pre_filter(self, state: State, i: int) -> CycleState:
         """Run PreFilter for pod i.
 
         It stops at a plugin that returns UnschedulableAndUnresolvable or an error. After Unschedulable, the
@@ -182,7 +182,7 @@ class Framework:
         self._last = key, cycle
         return cycle
 
-    def _constant_pre_filters(self, state: "State", i: int) -> CachedPreFilter:
+    def _constant_pre_filters(self, state: State, i: int) -> CachedPreFilter:
         """Run the PreFilters that do not depend on the state, and cache their results.
 
         A rejection is not cached, because an earlier plugin may reject the pod first. The result for
@@ -199,7 +199,7 @@ class Framework:
         return constant
 
     def _with_pre_filters(
-        self, earlier: CachedPreFilter, state: "State", i: int, plugins: list[FilterPlugin]
+        self, earlier: CachedPreFilter, state: State, i: int, plugins: list[FilterPlugin]
     ) -> CachedPreFilter:
         """Add the results of those of some further plugins that are constant for pod i."""
         data_by_plugin, stateful = earlier.constant_data.copy(), list(earlier.order.stateful)
@@ -222,7 +222,7 @@ class Framework:
         return None
 
     def filter_all(
-        self, state: "State", i: int, *, nominated: bool = False, within: Bools | None = None
+        self, state: State, i: int, *, nominated: bool = False, within: Bools | None = None
     ) -> FilterResult:
         """Filter every node for pod i.
 
@@ -273,7 +273,7 @@ class Framework:
         return recently_used(self._static_results, key, make, _MAX_STATIC_RESULTS)
 
     def _relevant_nominees(
-        self, plugin: FilterPlugin, data: Any, state: "State", i: int
+        self, plugin: FilterPlugin, data: Any, state: State, i: int
     ) -> tuple[Ints, Ints] | None:
         """Return pod i's competitors that matter to a filter, and their nodes; None if there are none."""
         if plugin.scope is Scope.NODE or (relevant := self.relevant_pods(plugin, data, i)) is None:
@@ -281,7 +281,7 @@ class Framework:
         pods, nodes = state.nominations.competitors_among(i, relevant.selection)
         return (pods, nodes) if pods.size else None
 
-    def filter_node(self, state: "State", i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:
+    def filter_node(self, state: State, i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:
         """Return whether pod i may be bound to node n now: Filter without nominations, Reserve, PreBind.
 
         The filters named in `skip` are ignored. A node passes if the filters' rules allow it, even if
@@ -314,7 +314,7 @@ class Framework:
                     return plugin.status(fork, verdict)
         return (self._binding.may_fail and self._binding.error(state, i)) or SUCCESS
 
-    def verify_node(self, state: "State", i: int, n: int) -> Status:
+    def verify_node(self, state: State, i: int, n: int) -> Status:
         """Return `filter_node`, but ask users' filters about pod i itself, whatever its class is."""
         for plugin in self._unrestricted_filters:
             data = plugin.verdicts(i) if isinstance(plugin, StaticFilter) else plugin.pre_filter(state, i)
@@ -324,24 +324,24 @@ class Framework:
                 return plugin.status(fork, verdict)
         return self.filter_node(state, i, n)
 
-    def bindable(self, state: "State", i: int, *, nominated: bool = False) -> Ints:
+    def bindable(self, state: State, i: int, *, nominated: bool = False) -> Ints:
         """Return the nodes to which pod i may be bound now; `nominated` as in `filter_all`."""
         if self._binding.error(state, i) is not None:
             return np.zeros(0, dtype=np.int64)
         return self.filter_all(state, i, nominated=nominated).feasible
 
-    def binding_error(self, state: "State", i: int) -> Status | None:
+    def binding_error(self, state: State, i: int) -> Status | None:
         """Return the node-independent Reserve or PreBind error of pod i, or None."""
         return self._binding.error(state, i)
 
-    def filter_nominated(self, state: "State", i: int, n: int) -> Status:
+    def filter_nominated(self, state: State, i: int, n: int) -> Status:
         """Filter one node for pod i with the pods nominated to it, and without them."""
         cycle = self.pre_filter(state, i)
         if cycle.rejected is not None:
             return cycle.rejected
         return NodeFilter(self.cluster, state, cycle, n).run(state.nominations.competitors_on(i, n))
 
-    def reserve(self, state: "State", i: int, n: int) -> Mapping[str, "Allocation"]:
+    def reserve(self, state: State, i: int, n: int) -> Mapping[str, Allocation]:
         """Run Reserve: return the allocations for placing pod i on node n (`State.place`)."""
         if state.claims is None:
             return NO_ALLOCATIONS
@@ -350,7 +350,7 @@ class Framework:
                 return plugin.reserve(data, state, i, n)
         return NO_ALLOCATIONS
 
-    def free_claim(self, state: "State", i: int, result: FilterResult) -> FreedClaim:
+    def free_claim(self, state: State, i: int, result: FilterResult) -> FreedClaim:
         """Run DynamicResources' PostFilter: return the claim of pod i to reallocate, if any."""
         for plugin, data in result.cycle_state.active_filters:
             if isinstance(plugin, DynamicResources):
@@ -374,14 +374,12 @@ class Framework:
             self._relevant[key] = self._relevant.get(id(concerned))
         return self._relevant[key]
 
-    def class_view(self, state: "State", i: int) -> ClassView | None:
+    def class_view(self, state: State, i: int) -> ClassView | None:
         """Return the per-node results of pod i's class; None if its filters must run individually."""
         cycle = self.pre_filter(state, i)
         return None if cycle.filters_sequentially else self._views.of(self.cluster.pods[i].cls, cycle, state)
 
-    def view_with_devices(
-        self, state: "State", i: int, within: Bools | None
-    ) -> tuple[ClassView, Bools] | None:
+    def view_with_devices(self, state: State, i: int, within: Bools | None) -> tuple[ClassView, Bools] | None:
         """Return the view of a pod that needs devices, and its `feasible_mask`.
 
         Pods that differ only in their claims share the view. None if the filters must run individually: the
@@ -401,11 +399,11 @@ class Framework:
             return None
         return view, self.feasible_mask(view, state, i, asked & (verdicts == FITS))
 
-    def feasible_nodes(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Ints:
+    def feasible_nodes(self, view: ClassView, state: State, i: int, within: Bools | None) -> Ints:
         """Return the indices of the nodes in the mask that `feasible_mask` returns."""
         return np.flatnonzero(self.feasible_mask(view, state, i, within))
 
-    def feasible_mask(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Bools:
+    def feasible_mask(self, view: ClassView, state: State, i: int, within: Bools | None) -> Bools:
         """Return the mask of nodes that pass all filters, including nominated pods; bool[N].
 
         Parameters
@@ -432,7 +430,7 @@ class Framework:
                     passed = passed & (verdicts_after(plugin, data, state, i, none_rejected, nominees) == 0)
         return passed
 
-    def best_node_if_feasible(self, view: ClassView, state: "State", i: int) -> int | None:
+    def best_node_if_feasible(self, view: ClassView, state: State, i: int) -> int | None:
         """Return the view's best node if pod i passes all filters there; None leaves the choice open.
 
         This shortcut runs the filters that depend on other nodes for the best node only. After None, use
@@ -448,7 +446,7 @@ class Framework:
                 return None
         return n
 
-    def best_node_by_loop(self, view: ClassView, state: "State", i: int, passed: Bools) -> int | None:
+    def best_node_by_loop(self, view: ClassView, state: State, i: int, passed: Bools) -> int | None:
         """Return the best node in `passed`, or -1 if it is empty; None if no compiled loop covers pod i."""
         loops = loops_for(self.cluster)
         if loops is None or view.error is not None or len(view.relative_scorers) != 1:
@@ -460,7 +458,7 @@ class Framework:
             loops, state, i, passed, view.ranks, self.profile.weights[scorer.name]
         )
 
-    def totals(self, view: ClassView, state: "State", i: int, nodes: Ints) -> Ints | Status:
+    def totals(self, view: ClassView, state: State, i: int, nodes: Ints) -> Ints | Status:
         """Return the total scores of feasible nodes (int64[K]), equal to the sum of the results of `score`.
 
         Parameters
@@ -506,7 +504,7 @@ class Framework:
         return self._static_masks.of(i)
 
     def score(
-        self, state: "State", i: int, nodes: Ints, scorers: list[ScorePlugin] | None = None
+        self, state: State, i: int, nodes: Ints, scorers: list[ScorePlugin] | None = None
     ) -> dict[str, Ints] | Status:
         """Score feasible nodes for pod i, by default with all of the profile's scorers.
 
@@ -526,7 +524,7 @@ class Framework:
                 scores[plugin.name] = plugin.normalize(data, raw) * self.profile.weights[plugin.name]
         return scores
 
-    def competes_for_resources_only(self, state: "State", i: int) -> bool:
+    def competes_for_resources_only(self, state: State, i: int) -> bool:
         """Whether other pods affect pod i's filters only through resources, also after some are removed."""
         cycle = self.pre_filter(state, i)
         return (
@@ -559,7 +557,7 @@ class Framework:
 
 
 def _run_pre_filters(
-    plugins: Sequence[FilterPlugin], constant_data: dict[FilterPlugin, Any], state: "State", i: int
+    plugins: Sequence[FilterPlugin], constant_data: dict[FilterPlugin, Any], state: State, i: int
 ) -> _PreFilterResult:
     """Run some stateful PreFilters for pod i, and add their data to a copy of the constant data."""
     data_by_plugin, rejection = constant_data.copy(), None
@@ -574,7 +572,7 @@ def _run_pre_filters(
     return data_by_plugin, rejection
 
 
-def framework_for(cluster: "Cluster", i: int) -> Framework:
+def framework_for(cluster: Cluster, i: int) -> Framework:
     """Return the framework of pod i's profile; raises `KeyError` if its schedulerName has no profile."""
     frameworks, scheduler = _frameworks(cluster), cluster.pods[i].scheduler
     if (framework := frameworks.get(scheduler)) is None:
@@ -583,11 +581,11 @@ def framework_for(cluster: "Cluster", i: int) -> Framework:
 
 
 @cached(Dependency.NODES | Dependency.SNAPSHOT)
-def _frameworks(cluster: "Cluster") -> dict[str, Framework]:
+def _frameworks(cluster: Cluster) -> dict[str, Framework]:
     """Return the frameworks by profile. They are updated in place for new pods and taints."""
     return {}
 
 
-def existing_frameworks(cluster: "Cluster") -> list[Framework]:
+def existing_frameworks(cluster: Cluster) -> list[Framework]:
     """Return the frameworks that have been built so far, at most one for each profile."""
     return list(_frameworks(cluster).values())

@@ -40,7 +40,7 @@ class StaticMasks:
 
     def __init__(
         self,
-        cluster: "Cluster",
+        cluster: Cluster,
         binding: Binding,
         order: Sequence[FilterPlugin],
         filters: Sequence[FilterPlugin],

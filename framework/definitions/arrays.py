@@ -1,7 +1,7 @@
 """Shared integer and Boolean array types, indexed by node, pod or class."""
 
 from collections.abc import Iterator
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,7 +10,6 @@ Ints = NDArray[np.int64]
 Bools = NDArray[np.bool_]
 
 _FEW_KEYS: Final = 24
-_Array = TypeVar("_Array", bound=NDArray[Any])
 
 
 def distinct(values: NDArray[np.integer[Any]]) -> Ints:
@@ -42,11 +41,11 @@ class ArrayPool:
     def __init__(self) -> None:
         self._arrays: dict[tuple[object, ...], Any] = {}
 
-    def shared(self, array: _Array, key: NDArray[Any] | None = None) -> _Array:
+    def shared[Array: NDArray[Any]](self, array: Array, key: NDArray[Any] | None = None) -> Array:
         """Return the pooled array equal to `array`, adding it if it is new. Do not modify either.
 
         `key` has the same values in a smaller type.
         """
         key = array if key is None else key
-        first: _Array = self._arrays.setdefault((array.dtype, key.dtype, array.shape, key.tobytes()), array)
+        first: Array = self._arrays.setdefault((array.dtype, key.dtype, array.shape, key.tobytes()), array)
         return first

@@ -162,7 +162,7 @@ class Profile:
         """The plugins that can reject a pod, in the order in which they are called."""
         return tuple(dict.fromkeys((*self.points[FILTER], *self.points[PRE_FILTER])))
 
-    def with_quotas(self) -> "Profile":
+    def with_quotas(self) -> Profile:
         """Return the profile with the QueueQuota filter inserted before NodeResourcesFit."""
         name, filters = names.QUEUE_QUOTA, list(self.points[FILTER])
         fit = names.NODE_RESOURCES_FIT

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from enum import Enum
-from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -68,10 +68,7 @@ class Named(Protocol):
         """The name."""
 
 
-N = TypeVar("N", bound=Named)
-
-
-def by_name(table: str, items: Iterable[N]) -> dict[str, N]:
+def by_name[N: Named](table: str, items: Iterable[N]) -> dict[str, N]:
     """Return items by name, in their order.
 
     Raises

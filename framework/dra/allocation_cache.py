@@ -64,7 +64,7 @@ class AllocationCache:
         self._results: list[AllocatorResult | None] = [None] * n_nodes
 
     @property
-    def without_counter_leak(self) -> "AllocationCache":
+    def without_counter_leak(self) -> AllocationCache:
         """The cache for the same claims under the documented rules.
 
         Some releases *leak* counters: a device that fails a taint or a constraint keeps its counters consumed
@@ -77,26 +77,26 @@ class AllocationCache:
             self._without_counter_leak = AllocationCache(self._inventory, self._specs, options)
         return self._without_counter_leak
 
-    def on_node(self, claims: "ClaimState", n: int) -> AllocatorResult:
+    def on_node(self, claims: ClaimState, n: int) -> AllocatorResult:
         """Return the allocator's result on node n, from the cache if it is still valid."""
         version = max(claims.pool_versions[self._inventory.pools_of_nodes[n]].tolist())
         result = self._results[n]
         return self._refresh(claims, n, version) if result is None or self._versions[n] != version else result
 
-    def _refresh(self, claims: "ClaimState", n: int, version: int) -> AllocatorResult:
+    def _refresh(self, claims: ClaimState, n: int, version: int) -> AllocatorResult:
         result = self._results[n] = self.run_allocator(claims, n)
         self._verdicts[n] = result.verdict
         self._versions[n] = version
         return result
 
-    def verdicts(self, claims: "ClaimState", nodes: Bools) -> "NDArray[np.uint8]":
+    def verdicts(self, claims: ClaimState, nodes: Bools) -> NDArray[np.uint8]:
         """Return the verdicts on some nodes; uint8[N], read-only, undefined for the other nodes."""
         newest = claims.pool_versions.take(self._inventory.pools_of_nodes.T).max(axis=0)
         for n in (nodes & (newest != self._versions)).nonzero()[0].tolist():
             self._refresh(claims, n, newest.item(n))
         return self._verdicts
 
-    def exhausted(self, claims: "ClaimState", n: int) -> list[tuple[str, Fraction, Fraction]]:
+    def exhausted(self, claims: ClaimState, n: int) -> list[tuple[str, Fraction, Fraction]]:
         """Return the counters each of which alone keeps the claims from fitting on node n.
 
         Each entry holds the counter's label, its total value and the amount that is still free.
@@ -114,7 +114,7 @@ class AllocationCache:
                 exhausted.append((counters.labels[number], value, value - sum(amounts, Fraction(0))))
         return exhausted
 
-    def run_allocator(self, claims: "ClaimState", n: int) -> AllocatorResult:
+    def run_allocator(self, claims: ClaimState, n: int) -> AllocatorResult:
         """Run the allocator on node n, without caching the result."""
         if self._inventory.error:
             return AllocatorResult(ERROR, error=AllocatorError(self._inventory.error))
@@ -128,7 +128,7 @@ class AllocationCache:
             return AllocatorResult(ERROR, claim=error.claim, error=error.error)
         return AllocatorResult(NO_FIT) if picks is None else AllocatorResult(FITS, tuple(map(tuple, picks)))
 
-    def _allocate(self, view: View, claims: "ClaimState") -> list[list[Pick]] | None:
+    def _allocate(self, view: View, claims: ClaimState) -> list[list[Pick]] | None:
         """Return what `allocate` does, searching only once for each state of equivalent devices."""
         specs, counters, devices = self._specs, self._inventory.counters, view.devices
         fast_path = plain_shares(view, specs, repeated=self._options.repeated_shares)

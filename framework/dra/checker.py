@@ -59,7 +59,7 @@ class _AllocatedDevice(NamedTuple):
 
 
 def faults(
-    snapshot: "Snapshot", new: Sequence[NewAllocation], existing: Mapping[str, Allocation] | None = None
+    snapshot: Snapshot, new: Sequence[NewAllocation], existing: Mapping[str, Allocation] | None = None
 ) -> Iterator[str]:
     """Yield a message for each violation in new allocations; see `Checker.faults`."""
     return Checker(snapshot).faults(new, existing)
@@ -73,7 +73,7 @@ class Checker:
     devices : PublishedDevices
     """
 
-    def __init__(self, snapshot: "Snapshot") -> None:
+    def __init__(self, snapshot: Snapshot) -> None:
         self.devices = PublishedDevices(snapshot)
         self._nodes = {node.name: node for node in snapshot.nodes}
         self._access = NodeAccess(self._nodes)
@@ -105,7 +105,7 @@ class _ClaimCheck:
     """The check of one allocation in isolation."""
 
     def __init__(
-        self, devices: PublishedDevices, nodes: Mapping[str, "Node"], access: NodeAccess, item: NewAllocation
+        self, devices: PublishedDevices, nodes: Mapping[str, Node], access: NodeAccess, item: NewAllocation
     ) -> None:
         self._devices = devices
         self._nodes = nodes

@@ -56,7 +56,7 @@ class PublishedPools:
         self,
         enabled: Sequence[api.ResourceSlice],
         all_slices: Sequence[api.ResourceSlice],
-        release: "Release",
+        release: Release,
         *,
         partitions: bool,
     ) -> None:
@@ -72,7 +72,7 @@ class PublishedPools:
             for node_name in {""} if "" in node_names else node_names:
                 self._pools_by_node.setdefault(node_name, []).append((number, name))
 
-    def of(self, node: "Node", sees: Sees) -> Iterator[PublishedPool]:
+    def of(self, node: Node, sees: Sees) -> Iterator[PublishedPool]:
         """Iterate over the pools that a node sees."""
         candidates = sorted((*self._pools_by_node.get("", ()), *self._pools_by_node.get(node.name, ())))
         for _, name in candidates:
@@ -84,7 +84,7 @@ class PublishedPools:
                 yield pool
 
     def _pool_from_all(
-        self, name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
+        self, name: tuple[str, str], slices: list[api.ResourceSlice], node: Node, sees: Sees
     ) -> PublishedPool | None:
         """Validate a pool using all its slices; an incomplete or inconsistent pool offers no device."""
 
@@ -174,7 +174,7 @@ def _by_pool(slices: Sequence[api.ResourceSlice]) -> dict[tuple[str, str], list[
 
 
 def _pool_from_visible(
-    name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
+    name: tuple[str, str], slices: list[api.ResourceSlice], node: Node, sees: Sees
 ) -> PublishedPool | None:
     """Validate a pool using the slices the node sees.
 

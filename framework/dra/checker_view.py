@@ -52,7 +52,7 @@ class PublishedDevice(NamedTuple):
         spec = self.slice_.spec
         return spec.driver, spec.pool.name, self.device.name
 
-    def accessible_from(self, node: "Node") -> bool:
+    def accessible_from(self, node: Node) -> bool:
         """Whether a node can access the device."""
         if self.slice_.spec.per_device_node_selection:
             return _includes_node(self.device, node)
@@ -71,7 +71,7 @@ class PublishedDevices:
     release : Release
     """
 
-    def __init__(self, snapshot: "Snapshot") -> None:
+    def __init__(self, snapshot: Snapshot) -> None:
         gates = snapshot.feature_gates.known_to(snapshot.kube_version)
         self._taints_enabled = gates.enabled("DRADeviceTaints")
         self.sharing_enabled = gates.enabled("DRAConsumableCapacity")
@@ -93,11 +93,11 @@ class PublishedDevices:
         self._accessible: dict[str, dict[Id, PublishedDevice]] = {}
         self._matches: dict[Hashable, bool] = {}
 
-    def pools(self, node: "Node") -> Iterator[PublishedPool]:
+    def pools(self, node: Node) -> Iterator[PublishedPool]:
         """Iterate over the pools that a node sees."""
         return self._pools.of(node, _sees)
 
-    def accessible(self, node: "Node") -> Mapping[Id, PublishedDevice]:
+    def accessible(self, node: Node) -> Mapping[Id, PublishedDevice]:
         """Return the devices that a node can access."""
         accessible = self._accessible.get(node.name)
         if accessible is None:
@@ -228,13 +228,13 @@ class NodeAccess:
         Name to node, in the order of the snapshot.
     """
 
-    def __init__(self, nodes: Mapping[str, "Node"]) -> None:
+    def __init__(self, nodes: Mapping[str, Node]) -> None:
         self._nodes = nodes
         self._all_nodes = frozenset(nodes)
         self._selected: dict[CompiledNodeSelector, frozenset[str]] = {}
         self._with_access: dict[int, tuple[_NodeSelection, frozenset[str]]] = {}
 
-    def selected(self, selector: "NodeSelector | None") -> frozenset[str]:
+    def selected(self, selector: NodeSelector | None) -> frozenset[str]:
         """Return the names of the nodes that match a node selector."""
         if selector is None:
             return self._all_nodes
@@ -264,7 +264,7 @@ class NodeAccess:
         """Return names of nodes in the order of the snapshot."""
         return [name for name in self._nodes if name in names] if names else []
 
-    def _candidate_nodes(self, selector: "NodeSelector") -> frozenset[str]:
+    def _candidate_nodes(self, selector: NodeSelector) -> frozenset[str]:
         """Return the nodes to check: those that the terms name, or all if a term names none."""
         named: set[str] = set()
         for term in selector.node_selector_terms:
@@ -282,18 +282,18 @@ def _spellings_read(expressions: tuple[str, ...]) -> tuple[str, ...] | None:
     return None if names is None else (*names, *(name.partition("/")[2] for name in names))
 
 
-def _selects(selector: "NodeSelector", node: "Node") -> bool:
+def _selects(selector: NodeSelector, node: Node) -> bool:
     return selector.matches(node.metadata.labels, node.name)
 
 
-def _includes_node(item: _NodeSelection, node: "Node") -> bool:
+def _includes_node(item: _NodeSelection, node: Node) -> bool:
     """Whether the node selection of a slice or a device includes a node."""
     if item.node_name:
         return item.node_name == node.name
     return bool(item.all_nodes) or (item.node_selector is not None and _selects(item.node_selector, node))
 
 
-def _sees(node: "Node", item: api.ResourceSlice) -> bool:
+def _sees(node: Node, item: api.ResourceSlice) -> bool:
     if item.spec.per_device_node_selection:
         return any(_includes_node(device, node) for device in item.spec.devices)
     return _includes_node(item.spec, node)

@@ -42,17 +42,17 @@ class Share(NamedTuple):
     """
 
     position: int
-    consumed: "Amounts | None"
-    limits: "UsageLimits"
+    consumed: Amounts | None
+    limits: UsageLimits
 
 
 class Shares(NamedTuple):
     """The devices that can provide a request's share, in order."""
 
     want: Alternative
-    devices: "tuple[Share, ...]"
+    devices: tuple[Share, ...]
 
-    def first(self, view: "View", usage: "Usage", counters: "Counters") -> list[list[Pick]] | None:
+    def first(self, view: View, usage: Usage, counters: Counters) -> list[list[Pick]] | None:
         """Return the first available devices, as `search.allocate` does; None if there are too few."""
         devices = view.devices
         picks: list[Pick] = []
@@ -77,7 +77,7 @@ class Shares(NamedTuple):
         return None
 
 
-def plain_shares(view: "View", specs: "Sequence[ClaimSpec]", *, repeated: bool) -> Shares | None:
+def plain_shares(view: View, specs: Sequence[ClaimSpec], *, repeated: bool) -> Shares | None:
     """Compute the claims' possible shares of a view's devices; None if that needs a search.
 
     Parameters
@@ -97,7 +97,7 @@ def plain_shares(view: "View", specs: "Sequence[ClaimSpec]", *, repeated: bool) 
     return shares
 
 
-def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares | None:
+def _compute_shares(view: View, spec: ClaimSpec, *, repeated: bool) -> Shares | None:
     """Return the shares that the view's devices offer a claim; None if the claim needs the search."""
     if spec.constraints or spec.constraint_error is not None or len(spec.requests) != 1:
         return None
@@ -125,7 +125,7 @@ def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares 
     return Shares(alternative, tuple(share for share in shares if share is not None))
 
 
-def _share(alternative: Alternative, position: int, device: "Device") -> Share | None:
+def _share(alternative: Alternative, position: int, device: Device) -> Share | None:
     """Return an alternative's consumption of a device; None if the device cannot serve it."""
     if device.needs_disabled_gate or not tolerated(device.taints, alternative.tolerations):
         return None

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from .allocation import Allocation
 
 
-def total_alternative_rank(cluster: "Cluster", allocations: Mapping[str, "Allocation"]) -> int:
+def total_alternative_rank(cluster: Cluster, allocations: Mapping[str, Allocation]) -> int:
     """Return the sum of the chosen alternatives' ranks over all requests; the first has rank 0.
 
     The in-memory claims for extended resources have no alternatives, and are skipped.

@@ -44,7 +44,7 @@ class RepeatedAllocation:
         self._counts: Ints = np.zeros(n_nodes, dtype=np.int64)  # how many are known to fit
         self._is_full: Bools = np.zeros(n_nodes, dtype=np.bool_)  # whether no further one does
 
-    def counts(self, claims: "ClaimState", limits: Ints) -> Ints:
+    def counts(self, claims: ClaimState, limits: Ints) -> Ints:
         """Return how many such pods each node can hold; int64[N].
 
         Parameters
@@ -68,7 +68,7 @@ class RepeatedAllocation:
         counts[~self._is_independent & (limits > 0)] = UNKNOWN
         return counts
 
-    def _count_on(self, claims: "ClaimState", n: int, limit: int) -> int:
+    def _count_on(self, claims: ClaimState, n: int, limit: int) -> int:
         """Allocate on node n until `limit` pods fit or one does not, and take the allocations back."""
         count, result = 0, self._cache.on_node(claims, n)
         if result.verdict == FITS:

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 
 
 def why_not_allocatable(
-    index: "DeviceIndex",
-    claims: "ClaimState",
+    index: DeviceIndex,
+    claims: ClaimState,
     n: int,
     allocations: Sequence[tuple[ClaimSpec, Allocation]],
 ) -> str:
@@ -42,9 +42,7 @@ def why_not_allocatable(
 class _Retracer:
     """Repeats the given choices of devices on one node. `c` is the index of a claim in `specs`."""
 
-    def __init__(
-        self, index: "DeviceIndex", claims: "ClaimState", n: int, specs: Sequence[ClaimSpec]
-    ) -> None:
+    def __init__(self, index: DeviceIndex, claims: ClaimState, n: int, specs: Sequence[ClaimSpec]) -> None:
         inventory = index.inventory
         self._view: View = inventory.view(n)
         self._release = index.cluster.release

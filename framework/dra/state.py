@@ -101,7 +101,7 @@ class ClaimState:
                     self._reserve(key, index.consumer(claim.namespace, reference))
 
     @classmethod
-    def of(cls, cluster: "Cluster") -> "ClaimState | None":
+    def of(cls, cluster: Cluster) -> ClaimState | None:
         """Return the claims of a cluster's input; None if it uses no devices."""
         index = device_index(cluster)
         if index is None:
@@ -167,7 +167,7 @@ class ClaimState:
         self.left_over -= {key}
 
     @contextmanager
-    def trial(self, pools: "Ints") -> Iterator[Callable[[Allocation], None]]:
+    def trial(self, pools: Ints) -> Iterator[Callable[[Allocation], None]]:
         """Yield a function that uses up devices of some pools until the block ends, without a claim."""
         versions = self.pool_versions[pools]
         results: list[DeviceResult] = []
@@ -201,14 +201,14 @@ class ClaimState:
         """Return all allocations and reservations as one value."""
         return tuple(sorted(self.allocations.items())), tuple(sorted(self.reserved.items()))
 
-    def copy(self) -> "ClaimState":
+    def copy(self) -> ClaimState:
         """Return an independent copy. Most copies never change, so each copies a table when it first does."""
         self._shared_tables = _CLAIM_TABLES, _USAGE_TABLES
         other = copy(self)
         other.pool_versions = self.pool_versions.copy()
         return other
 
-    def extended(self, cluster: "Cluster") -> "ClaimState":
+    def extended(self, cluster: Cluster) -> ClaimState:
         """Return a copy for a cluster that has the same pods and devices, and more nodes."""
         other = self.copy()
         index = device_index(cluster)
@@ -230,11 +230,11 @@ class ClaimState:
         """Return the consumed capacities of a shared device; read-only."""
         return self._consumed.get(identity, _NOTHING)
 
-    def counters_used(self, scope: "CounterScope") -> int:
+    def counters_used(self, scope: CounterScope) -> int:
         """Return the packed consumption of a scope's counters."""
         return self._counters_used.get(scope.first, 0)
 
-    def usage_key(self, view: "View") -> Hashable:
+    def usage_key(self, view: View) -> Hashable:
         """Return everything that the allocator reads of the usage of a view's devices, by position."""
         if (entry := view.cache.get("usage")) is None:
             entry = view.cache["usage"] = (

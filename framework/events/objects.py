@@ -6,14 +6,12 @@ Unlike a `Snapshot`, this store changes over time.
 from collections.abc import Iterable, Mapping
 from functools import cache
 from types import MappingProxyType
-from typing import Final, TypeVar, cast
+from typing import Final, cast
 
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..index.group_names import GroupName, group_name, parent_of
-
-T = TypeVar("T", bound=KubeObject)
 
 _EMPTY: Final[Mapping[str, KubeObject]] = MappingProxyType({})
 _POD: Final = Pod().kind
@@ -108,7 +106,7 @@ class ObjectStore:
         elif old is not None:
             self.remove(old)
 
-    def get(self, model: type[T], key: str) -> T | None:
+    def get[T: KubeObject](self, model: type[T], key: str) -> T | None:
         """Return the object of a class by its key (`namespace/name`, or `name`), or None."""
         item = self._kinds.get(_kind(model), _EMPTY).get(key)
         return item if isinstance(item, model) else None
@@ -121,11 +119,11 @@ class ObjectStore:
         """Return a number that sorts pods as `all` does."""
         return self._positions[key]
 
-    def all(self, model: type[T]) -> list[T]:
+    def all[T: KubeObject](self, model: type[T]) -> list[T]:
         """Return all objects of a class, in insertion order."""
         return [item for item in self._kinds.get(_kind(model), _EMPTY).values() if isinstance(item, model)]
 
-    def by_key(self, model: type[T]) -> Mapping[str, T]:
+    def by_key[T: KubeObject](self, model: type[T]) -> Mapping[str, T]:
         """Return the objects of a class by key: a view that follows the store, not to be changed."""
         return cast("Mapping[str, T]", self._kinds.setdefault(_kind(model), {}))
 

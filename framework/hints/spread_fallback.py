@@ -48,7 +48,7 @@ class FallbackSpread(PodTopologySpread):
         return self.gates.enabled("PodTopologySpreadFallbackMode") and may_fall_back(pod, self._args)
 
     @property
-    def _args(self) -> "PodTopologySpreadArgs":
+    def _args(self) -> PodTopologySpreadArgs:
         return cast("PodTopologySpreadArgs", self.args)
 
     def _falling_back(self, pod: Pod, now: datetime | None) -> set[int]:

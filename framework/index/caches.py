@@ -7,7 +7,7 @@ parts of the cluster have changed, and `invalidate` drops the caches that depend
 from collections.abc import Callable, Hashable
 from enum import Flag
 from functools import cached_property, wraps
-from typing import Any, Final, Protocol, TypeVar, TypeVarTuple, cast
+from typing import Any, Final, Protocol, TypeVarTuple, cast
 
 
 class Dependency(Flag):
@@ -37,10 +37,7 @@ class CacheOwner(Protocol):
     caches: dict[Hashable, Any]
 
 
-Owner = TypeVar("Owner", bound=CacheOwner)
 Arguments = TypeVarTuple("Arguments")
-T = TypeVar("T")
-Key = TypeVar("Key")
 
 # The dependencies of each cached function and attribute. They are stored as integers, because operations on
 # flags are slow and a simulation invalidates caches in most of its steps.
@@ -51,7 +48,7 @@ QUEUE_INDEPENDENT: Final[set[Hashable]] = set()
 """The functions that are cached with `any_queue`."""
 
 
-def cached(
+def cached[T, Owner: CacheOwner](
     depends_on: Dependency, *, key: Callable[..., Hashable] | None = None, any_queue: bool = False
 ) -> Callable[[Callable[[Owner, *Arguments], T]], Callable[[Owner, *Arguments], T]]:
     """Cache a function whose first argument is a cluster. Its results are shared, and not copied.
@@ -96,7 +93,7 @@ def cached(
     return decorate
 
 
-def cached_attribute(depends_on: Dependency) -> Callable[[Callable[[Any], T]], cached_property[T]]:
+def cached_attribute[T](depends_on: Dependency) -> Callable[[Callable[[Any], T]], cached_property[T]]:
     """Declare a `cached_property` of a cluster that `invalidate` resets."""
 
     def decorate(compute: Callable[[Any], T]) -> cached_property[T]:
@@ -120,7 +117,7 @@ def inherit(owner: CacheOwner, source: CacheOwner, *functions: Hashable) -> None
     owner.caches.update((each, source.caches[each]) for each in functions if each in source.caches)
 
 
-def recently_used(cache: dict[Key, T], key: Key, make: Callable[[], T], max_size: int) -> T:
+def recently_used[Key, T](cache: dict[Key, T], key: Key, make: Callable[[], T], max_size: int) -> T:
     """Return an entry, made if it is missing. A full cache drops its least recently used one."""
     # Removing and reinserting the entry keeps the dictionary in order of last use.
     value = cache.pop(key) if key in cache else make()

@@ -13,7 +13,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from copy import copy
 from functools import cached_property
 from itertools import chain
-from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -56,7 +56,6 @@ if TYPE_CHECKING:
     from ...models.kubernetes.node import Node
     from .label_usage import LabelUsage
 
-T = TypeVar("T")
 
 # The inputs that affect how a pod is parsed, besides the pod, the time, services and controllers
 # (`_parses_equally`).
@@ -136,7 +135,7 @@ class Cluster:
     `pods` are there once `framework.build` has classified the pods.
     """
 
-    label_usage: "LabelUsage"
+    label_usage: LabelUsage
     bound: tuple[int, ...]
     pending: tuple[int, ...]
     round_pods: tuple[int, ...]
@@ -154,8 +153,8 @@ class Cluster:
         snapshot: Snapshot,
         watch: ProgressListener = ignore_progress,
         *,
-        like: "Cluster | None" = None,
-        beside: "Cluster | None" = None,
+        like: Cluster | None = None,
+        beside: Cluster | None = None,
     ) -> None:
         self.snapshot = snapshot
         self.greedy_harm = snapshot.limits.greedy_harm
@@ -181,7 +180,7 @@ class Cluster:
         self._number_resources(requests, beside.resources if beside else FIRST_RESOURCES)
         self._queue()
 
-    def prepend(self, other: "Cluster", snapshot: Snapshot) -> bool:
+    def prepend(self, other: Cluster, snapshot: Snapshot) -> bool:
         """Put the pods of the cluster `beside` this one first, unless they would be parsed differently here.
 
         They are shared with `other`, and precede this cluster's in the queue, which must all be pending.
@@ -232,13 +231,13 @@ class Cluster:
                     continue
             yield pod, node
 
-    def _parses_equally(self, other: "Cluster") -> bool:
+    def _parses_equally(self, other: Cluster) -> bool:
         """Whether both clusters parse a pod in the same way, except for the time."""
         snapshot, other_snapshot = self.snapshot, other.snapshot
         return (
             all(getattr(snapshot, name) is getattr(other_snapshot, name) for name in _PARSE_INPUTS)
             and self.namespaces == other.namespaces
-            and self._selectors.selects_equally(other._selectors)  # noqa: SLF001
+            and self._selectors.selects_equally(other._selectors)
         )
 
     def _read_pods(self, watch: ProgressListener) -> tuple[tuple[PodInfo, ...], list[Requests]]:
@@ -390,7 +389,7 @@ class Cluster:
         """Priorities of all pods that take part, running or of the round, from the highest down."""
         return tuple(sorted({self.pods[i].priority for i in (*self.bound, *self.round_pods)}, reverse=True))
 
-    def with_queue(self, pods: Iterable[int]) -> "Cluster":
+    def with_queue(self, pods: Iterable[int]) -> Cluster:
         """Return the same cluster with only some pods in the queue: a part of the round.
 
         Other pending pods are excluded. Indices, `round_pods`, `levels` and `priorities` stay those of the
@@ -482,11 +481,11 @@ class Cluster:
         """Return the profile of pod i's schedulerName; `KeyError` if it has none."""
         return self.profiles[self.pods[i].scheduler]
 
-    def for_custom_plugins(self) -> "Cluster":
+    def for_custom_plugins(self) -> Cluster:
         """Return the cluster that users' plugins read; a simulation's differs from its index."""
         return overlay(self, pods=_pods_with_real_names(self)) if self.snapshot.real_names else self
 
-    def memo(self, key: Hashable, make: Callable[[], T]) -> T:
+    def memo[T](self, key: Hashable, make: Callable[[], T]) -> T:
         """Return the cached value of a key, calling `make()` on first use.
 
         This is for plugins, whose dependencies are unknown. kubestow's own code uses `caches.cached`.

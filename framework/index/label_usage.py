@@ -29,9 +29,7 @@ class LabelUsage:
     `reads_all` says whether there is one.
     """
 
-    def __init__(
-        self, snapshot: "Snapshot", profiles: "Iterable[Profile]", pods: "Iterable[PodInfo]"
-    ) -> None:
+    def __init__(self, snapshot: Snapshot, profiles: Iterable[Profile], pods: Iterable[PodInfo]) -> None:
         # Each entry starts with a namespace, or None for all namespaces, followed by a label key.
         # `In` and `NotIn` distinguish only the values that they list.
         self._listed_values: set[tuple[str | None, str, str]] = set()
@@ -50,14 +48,14 @@ class LabelUsage:
             self._add_spread(None, args.default_constraints)
         self._add_pods(pods)
 
-    def covers(self, pods: "Iterable[PodInfo]") -> bool:
+    def covers(self, pods: Iterable[PodInfo]) -> bool:
         """Whether the selectors of further pods read no other labels."""
         wider = copy(self)
         vars(wider).update((name, copy(value)) for name, value in vars(self).items())
         wider._add_pods(pods)  # noqa: SLF001
         return vars(wider) == vars(self)
 
-    def _add_pods(self, pods: "Iterable[PodInfo]") -> None:
+    def _add_pods(self, pods: Iterable[PodInfo]) -> None:
         # Replicas share these objects, so one pod of each workload is enough.
         distinct = {
             (p.namespace, id(p.terms), id(p.pod.spec.topology_spread_constraints), id(p.default_selector)): p
@@ -97,7 +95,7 @@ class LabelUsage:
                 else:
                     self._any_value_keys.add((scope, item.key))
 
-    def _add_spread(self, namespaces: Scope, constraints: "Iterable[TopologySpreadConstraint]") -> None:
+    def _add_spread(self, namespaces: Scope, constraints: Iterable[TopologySpreadConstraint]) -> None:
         for constraint in constraints:
             if constraint.label_selector is not None:
                 self._add(namespaces, constraint.label_selector.compiled)

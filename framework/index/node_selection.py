@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from .cluster import Cluster
 
 
-def requirement_mask(cluster: "Cluster", item: Requirement) -> Bools:
+def requirement_mask(cluster: Cluster, item: Requirement) -> Bools:
     """Return which nodes' labels satisfy one condition; bool[N]."""
     domains = cluster.domains(item.key)
     match item.operator:
@@ -34,7 +34,7 @@ def requirement_mask(cluster: "Cluster", item: Requirement) -> Bools:
             return domains.to_nodes(matches, missing=False)
 
 
-def term_mask(cluster: "Cluster", term: CompiledTerm) -> Bools:
+def term_mask(cluster: Cluster, term: CompiledTerm) -> Bools:
     """Return which nodes satisfy one term: all its conditions hold; bool[N]."""
     if term.unparsable or not (term.labels or term.fields):
         return np.zeros(cluster.n_nodes, dtype=np.bool_)
@@ -49,7 +49,7 @@ def term_mask(cluster: "Cluster", term: CompiledTerm) -> Bools:
 
 
 @cached(Dependency.NODES)
-def selector_mask(cluster: "Cluster", selector: CompiledNodeSelector) -> Bools:
+def selector_mask(cluster: Cluster, selector: CompiledNodeSelector) -> Bools:
     """Return which nodes satisfy any term of a selector; bool[N], shared between equal selectors."""
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for term in selector.terms:
@@ -64,7 +64,7 @@ def selector_mask(cluster: "Cluster", selector: CompiledNodeSelector) -> Bools:
         None if selector is None else selector.compiled,
     ),
 )
-def required_mask(cluster: "Cluster", wanted: Mapping[str, str], selector: NodeSelector | None) -> Bools:
+def required_mask(cluster: Cluster, wanted: Mapping[str, str], selector: NodeSelector | None) -> Bools:
     """Return which nodes satisfy a pod's nodeSelector and its required node affinity.
 
     Parameters

@@ -39,9 +39,9 @@ class DefaultSelectors:
         self._index: SelectorIndex[dict[str, str]] | None = None
         self._merged: dict[tuple[object, ...], CompiledSelector] = {}
 
-    def selects_equally(self, other: "DefaultSelectors") -> bool:
+    def selects_equally(self, other: DefaultSelectors) -> bool:
         """Whether both give every pod the same selector."""
-        return (self._services, self._owners) == (other._services, other._owners)  # noqa: SLF001
+        return (self._services, self._owners) == (other._services, other._owners)
 
     def select(
         self, namespace: str, labels: Mapping[str, str], controller: OwnerReference | None

@@ -122,7 +122,7 @@ class PodInfo:
     count_class: int = -1
     signature: int = -1
 
-    def copy(self) -> "PodInfo":
+    def copy(self) -> PodInfo:
         """Return a copy, for another cluster."""
         return PodInfo(*_VALUES(self))
 

@@ -1,11 +1,9 @@
 """Show users' code the real name of each pod that a planner indexes under a temporary one."""
 
 from collections.abc import Iterable, Mapping
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from .podinfo import PodInfo
-
-T = TypeVar("T")
 
 
 class _Overlay:
@@ -20,7 +18,7 @@ class _Overlay:
         return getattr(vars(self)["_target"], name)
 
 
-def overlay(target: T, **attributes: object) -> T:
+def overlay[T](target: T, **attributes: object) -> T:
     """Return a read-only view of an object, in which some attributes differ."""
     return cast("T", _Overlay(target, attributes))
 

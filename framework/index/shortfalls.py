@@ -112,7 +112,7 @@ def selected_labels(selector: CompiledSelector | None) -> str:
     return "any labels" if selector.is_empty else ",".join(map(format_condition, selector.requirements))
 
 
-def format_taint(taint: "Taint") -> str:
+def format_taint(taint: Taint) -> str:
     """Format a taint as kubectl does."""
     value = f"={taint.value}" if taint.value else ""
     return f"{taint.key}{value}:{taint.effect}"
@@ -123,7 +123,7 @@ def format_label(labels: Mapping[str, str], key: str) -> str:
     return f"{key}={labels[key]}" if key in labels else f"no {key}"
 
 
-def format_pod_names(cluster: "Cluster", pods: Iterable[int]) -> str:
+def format_pod_names(cluster: Cluster, pods: Iterable[int]) -> str:
     """List the names of the first few pods."""
     keys = [cluster.pods[j].key for j in pods]
     if len(keys) <= _SHOWN + 1:

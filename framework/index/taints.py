@@ -48,7 +48,7 @@ class TaintClasses:
         self.of_node: Ints = np.zeros(len(per_node), dtype=np.int64)
         self._set(dict(enumerate(per_node)))
 
-    def with_node_taints(self, changed: Mapping[int, tuple[Taint, ...]]) -> "TaintClasses":
+    def with_node_taints(self, changed: Mapping[int, tuple[Taint, ...]]) -> TaintClasses:
         """Return a copy with new taints on some nodes. Lists that no node uses any more may remain."""
         other = copy(self)
         other._set(changed)  # noqa: SLF001 (another of this class)

@@ -46,7 +46,7 @@ def install(loops: Loops) -> None:
     _installed[:] = [loops]
 
 
-def loops_for(cluster: "Cluster") -> Loops | None:
+def loops_for(cluster: Cluster) -> Loops | None:
     """Return the installed loops; None if there are none, or if the cluster's amounts exceed 64 bits."""
     if _installed and cluster.n_nodes >= MIN_NODES and cluster.dtype is not object:
         return _installed[0]

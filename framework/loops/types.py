@@ -1,14 +1,14 @@
 """The array types of the loops. A loop is compiled for exactly the types that its annotations name."""
 
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-Table: TypeAlias = NDArray[np.int64]
-DenseTable: TypeAlias = NDArray[np.int64]
-BoolTable: TypeAlias = NDArray[np.bool_]
-DomainIds: TypeAlias = NDArray[np.int32]
+type Table = NDArray[np.int64]
+type DenseTable = NDArray[np.int64]
+type BoolTable = NDArray[np.bool_]
+type DomainIds = NDArray[np.int32]
 
 SAMPLE_BY_TYPE: Final[dict[str, Any]] = {
     "Ints": np.zeros(0, dtype=np.int64),

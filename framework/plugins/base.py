@@ -76,7 +76,7 @@ class Plugin:
     name: ClassVar[str]
     scope: ClassVar[Scope] = Scope.CLUSTER
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         self.cluster = cluster
 
     def depends_only_on_load(self, data: Any) -> bool:
@@ -107,18 +107,18 @@ class FilterPlugin(Plugin):
 
     # -- Required --
 
-    def pre_filter(self, state: "State", i: int) -> Any:
+    def pre_filter(self, state: State, i: int) -> Any:
         """Run PreFilter for pod i: None skips the plugin, and a `Status` rejects the pod on all nodes.
 
         Any other result is passed to the other methods as `data`.
         """
         raise NotImplementedError
 
-    def filter_all(self, data: Any, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: Any, state: State, i: int) -> Verdicts:
         """Return every node's verdict; read-only uint8[N]."""
         raise NotImplementedError
 
-    def fork(self, data: Any, state: "State", i: int, n: int) -> Any:
+    def fork(self, data: Any, state: State, i: int, n: int) -> Any:
         """Return an independent copy of the state needed to filter node n."""
         raise NotImplementedError
 
@@ -162,7 +162,7 @@ class FilterPlugin(Plugin):
         """Whether PreFilter rejects pod i in every state of the round."""
         return False
 
-    def shortfalls(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: Any, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Return details of pod i's unmet needs on the fork's node; by default, none beyond `reasons`."""
         return ()
 
@@ -172,20 +172,20 @@ class FilterPlugin(Plugin):
         """Whether PreFilter's result is the same for all pods of pod i's class in every state."""
         return self.scope is Scope.NODE
 
-    def passing(self, data: Any, state: "State", i: int) -> Bools:
+    def passing(self, data: Any, state: State, i: int) -> Bools:
         """Return which nodes pass; read-only bool[N]."""
         passes: Bools = self.filter_all(data, state, i) == 0
         return passes
 
-    def filter_passed(self, data: Any, state: "State", i: int, passed: Bools) -> Verdicts:
+    def filter_passed(self, data: Any, state: State, i: int, passed: Bools) -> Verdicts:
         """Filter the nodes that passed all earlier filters; verdicts of other nodes are ignored."""
         return self.filter_all(data, state, i)
 
-    def reason_keys(self, data: Any, state: "State", nodes: Ints) -> Ints:
+    def reason_keys(self, data: Any, state: State, nodes: Ints) -> Ints:
         """Return a key for each of some nodes; nodes with equal keys and verdicts have equal `reasons`."""
         return np.zeros_like(nodes) if self.fixed_reasons else nodes
 
-    def as_capacity(self, data: Any, state: "State", i: int) -> NodeCapacity | None:
+    def as_capacity(self, data: Any, state: State, i: int) -> NodeCapacity | None:
         """Describe the filter as a resource, which speeds up preemption; None if it is not like one."""
         return None
 
@@ -225,11 +225,11 @@ class LocalFilter(FilterPlugin):
 
     scope: ClassVar[Scope] = Scope.PODS
 
-    def filter_nodes(self, data: Any, state: "State", i: int, nodes: Nodes) -> Verdicts:
+    def filter_nodes(self, data: Any, state: State, i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes; uint8[len(nodes)]."""
         raise NotImplementedError
 
-    def filter_all(self, data: Any, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: Any, state: State, i: int) -> Verdicts:
         """Return every node's verdict."""
         return self.filter_nodes(data, state, i, slice(None))
 
@@ -239,7 +239,7 @@ class StaticFilter(FilterPlugin):
 
     scope: ClassVar[Scope] = Scope.NODE
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._by_class: dict[int, Verdicts | Status | None] = {}
 
@@ -251,19 +251,19 @@ class StaticFilter(FilterPlugin):
         """Return the messages for this verdict on node n."""
         raise NotImplementedError
 
-    def pre_filter(self, state: "State", i: int) -> Any:
+    def pre_filter(self, state: State, i: int) -> Any:
         """Return the verdicts, cached by pod class."""
         cls = self.cluster.pods[i].cls_ignoring_claims  # static filters do not read ResourceClaims
         if cls not in self._by_class:
             self._by_class[cls] = self.verdicts(i)
         return self._by_class[cls]
 
-    def filter_all(self, data: Any, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: Any, state: State, i: int) -> Verdicts:
         """Return the verdicts."""
         verdicts: Verdicts = data
         return verdicts
 
-    def fork(self, data: Any, state: "State", i: int, n: int) -> Any:
+    def fork(self, data: Any, state: State, i: int, n: int) -> Any:
         """Return the node's verdict, with the pod and the node to explain it."""
         return (int(data[n]), i, n)
 
@@ -281,7 +281,7 @@ class StaticFilter(FilterPlugin):
         """Return details of pod i's unmet needs on node n, given its verdict."""
         return ()
 
-    def shortfalls(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: Any, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Return details of the pod's unmet needs."""
         _, _, n = fork
         return self.node_shortfalls(i, n, verdict)
@@ -290,7 +290,7 @@ class StaticFilter(FilterPlugin):
 class DomainFilter(FilterPlugin):
     """A built-in filter whose PreFilter counts pods in all topology domains, and never rejects a pod."""
 
-    def node_rejection(self, state: "State", i: int, n: int) -> Status | None:
+    def node_rejection(self, state: State, i: int, n: int) -> Status | None:
         """Return the status that PreFilter and `check` give node n, or None if it passes.
 
         It reads only the counts that this node needs.
@@ -319,11 +319,11 @@ class ScorePlugin(Plugin):
         """Whether scores for pod i's class may differ between nodes in some state of the round."""
         return True
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> Any:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> Any:
         """Run PreScore on the feasible nodes: None skips the plugin, and a `Status` ends the cycle."""
         return ()
 
-    def score(self, data: Any, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: Any, state: State, i: int, nodes: Ints) -> Ints:
         """Return the raw score of each of `nodes`; only `normalize` can make use of fractions."""
         raise NotImplementedError
 

@@ -43,7 +43,7 @@ class ImageLocality(ScorePlugin):
             count = len(images)
         return tuple(image for image in images if image in scaled), count
 
-    def score(self, data: Any, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: Any, state: State, i: int, nodes: Ints) -> Ints:
         """Map the total size to 0..100, from 23 MiB up to 1000 MiB per container."""
         images, count = self.score_key(i)
         total: Ints = np.zeros(self.cluster.n_nodes, dtype=np.int64)
@@ -56,7 +56,7 @@ class ImageLocality(ScorePlugin):
 
 
 @cached(Dependency.NODES)
-def scaled_sizes(cluster: "Cluster") -> dict[str, tuple[Ints, int]]:
+def scaled_sizes(cluster: Cluster) -> dict[str, tuple[Ints, int]]:
     """Return the nodes that have each image, and its bytes scaled by their share of all nodes.
 
     If nodes report different sizes for an image, the first node's counts.

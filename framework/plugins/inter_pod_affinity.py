@@ -135,7 +135,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
         Code.UNSCHEDULABLE,
     )
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._args = cast("InterPodAffinityArgs", args)
         self._by_class: dict[int, _Rules | None] = {}
@@ -151,7 +151,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
         """Whether the pod has no required terms, and no other pod's anti-affinity can match it."""
         return self._rules(i) is None
 
-    def pre_filter(self, state: "State", i: int) -> _Counts | None:
+    def pre_filter(self, state: State, i: int) -> _Counts | None:
         """Count matches; skip a pod that has no required terms and matches no pod's anti-affinity."""
         rules = self._rules(i)
         if rules is None:
@@ -168,7 +168,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
                 counts.total_matches += int(counts.affinity[-1].sum())
         return counts
 
-    def filter_all(self, data: _Counts, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: _Counts, state: State, i: int) -> Verdicts:
         """Return every node's verdict."""
         return _verdicts(data, slice(None), self.cluster.n_nodes, None)
 
@@ -185,7 +185,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
 
         return _verdicts(data, nodes, len(nodes), added)
 
-    def fork(self, data: _Counts, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: _Counts, state: State, i: int, n: int) -> _Fork:
         """Return the node with no change yet."""
         rules = data.rules
         fork = _Fork(rules, n, [], [], data.total_matches, [])
@@ -197,7 +197,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
             fork.affinity.append(domains.at_node(n, data.affinity[k]))
         return fork
 
-    def node_rejection(self, state: "State", i: int, n: int) -> Status | None:
+    def node_rejection(self, state: State, i: int, n: int) -> Status | None:
         """Filter one node with a fork that is counted directly from the state."""
         if (rules := self._rules(i)) is None:
             return None
@@ -270,7 +270,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
         """Return the reason for a verdict."""
         return (_REASONS[verdict],)
 
-    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Report every unsatisfied term, both the pod's own and those of existing pods."""
         cluster, n = self.cluster, fork.node
         terms = cluster.pods[i].terms
@@ -287,7 +287,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
             )
         return tuple(shortfalls)
 
-    def _in_domain(self, matcher: Matcher | None, n: int, key: str, state: "State") -> list[int]:
+    def _in_domain(self, matcher: Matcher | None, n: int, key: str, state: State) -> list[int]:
         """Return a matcher's pods in node n's domain of a key, ascending; none if it lacks the label."""
         ids = self.cluster.domains(key).ids
         if matcher is None or ids[n] < 0:
@@ -296,7 +296,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
         nodes = state.node_of[pods]
         return sorted(pods[(nodes >= 0) & (ids[nodes] == ids[n])].tolist())
 
-    def _unmet_affinity(self, fork: _Fork, term: AffinityTerm, state: "State", i: int) -> list[Shortfall]:
+    def _unmet_affinity(self, fork: _Fork, term: AffinityTerm, state: State, i: int) -> list[Shortfall]:
         n, key, terms = fork.node, term.topology_key, self.cluster.pods[i].terms.required_affinity
         domain = format_label(self.cluster.nodes[n].metadata.labels, key)
         facts = {"topologyKey": key, "selector": describe_selector(term.selector)}
@@ -330,7 +330,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
             preferences = self._preferences_by_class[cls] = list(_preferences(self.cluster, i, self._args))
         return preferences
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> _Preference | None:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> _Preference | None:
         """Add up the weights by domain; skips a pod for which no term is met anywhere."""
         data = _Preference()
         for domains, matcher, weight in self._preferences(i):
@@ -340,7 +340,7 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
                 data.per_key[domains.key] = counts * weight if before is None else before + counts * weight
         return data if data.per_key else None
 
-    def score(self, data: _Preference, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: _Preference, state: State, i: int, nodes: Ints) -> Ints:
         """Sum the weights in the node's domains; the result may be negative."""
         total: Ints = np.zeros(len(nodes), dtype=np.int64)
         for key, weights in data.per_key.items():
@@ -391,7 +391,7 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
     return verdicts
 
 
-def _preferences(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[_PreferredTerm]:
+def _preferences(cluster: Cluster, i: int, args: InterPodAffinityArgs) -> Iterator[_PreferredTerm]:
     """List the preferred terms that affect pods of i's class: their own, then those of other pods."""
     terms = cluster.pods[i].terms
     has_own_preferences = terms.preferred_affinity or terms.preferred_anti_affinity
@@ -411,7 +411,7 @@ def _preferences(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iter
             yield cluster.domains(group.term.topology_key), group.carriers, sign * group.term.weight
 
 
-def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
+def _make_rules(cluster: Cluster, i: int) -> _Rules | None:
     """Return the counts that matter for pods of i's class, None if there is nothing to count."""
     terms = cluster.pods[i].terms
     existing: dict[str, list[Matcher]] = {}
@@ -440,10 +440,10 @@ def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
     )
 
 
-def _rules_by_key(cluster: "Cluster", matchers: dict[str, list[Matcher]]) -> list[_Rule]:
+def _rules_by_key(cluster: Cluster, matchers: dict[str, list[Matcher]]) -> list[_Rule]:
     """Return one rule for each topology key. Only zero counts pass, so its matchers can be summed."""
     return [_Rule(cluster.domains(key), cluster.matchers.sum_of(each)) for key, each in matchers.items()]
 
 
-def _count(state: "State", rule: _Rule) -> Ints:
+def _count(state: State, rule: _Rule) -> Ints:
     return state.tally(rule.matcher, rule.domains.bins)

@@ -42,7 +42,7 @@ class LostFilter(StaticFilter):
 
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.ERROR)
 
-    def __init__(self, cluster: "Cluster", name: str) -> None:
+    def __init__(self, cluster: Cluster, name: str) -> None:
         super().__init__(cluster, PluginArgs())
         self.name = name  # type: ignore[misc]  # it stands for a plugin
         self._everywhere: Verdicts = np.ones(cluster.n_nodes, dtype=np.uint8)
@@ -91,11 +91,11 @@ class LostScore(ScorePlugin):
 
     scope: ClassVar[Scope] = Scope.NODE
 
-    def __init__(self, cluster: "Cluster", name: str) -> None:
+    def __init__(self, cluster: Cluster, name: str) -> None:
         super().__init__(cluster, PluginArgs())
         self.name = name  # type: ignore[misc]  # it stands for a plugin
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> Any:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> Any:
         """Fail."""
         verb = _VERBS.get(self.name, "error reading")
         text = f'{verb} "PreScore{self.name}" from cycleState: {NOT_FOUND}'
@@ -103,7 +103,7 @@ class LostScore(ScorePlugin):
         return Status(Code.ERROR, self.name, (text,))
 
 
-def without_pre_filter(cluster: "Cluster", plugin: Plugin, *, lost: bool) -> Plugin:
+def without_pre_filter(cluster: Cluster, plugin: Plugin, *, lost: bool) -> Plugin:
     """Return the substitute for a filter whose PreFilter is disabled.
 
     `lost` is whether the plugin needs PreFilter's state and cannot recompute it.

@@ -44,7 +44,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
     fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNRESOLVABLE, Code.UNRESOLVABLE)
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._added = cast("NodeAffinityArgs", args).added_affinity
 
@@ -112,7 +112,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
             tuple((term.weight, term.preference.compiled) for term in affinity.preferred) if affinity else ()
         )
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> Any:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> Any:
         """Parse the preferred terms; skips a pod without any, an unreadable one ends the cycle."""
         affinity = _node_affinity(self.cluster, i)
         pod_terms = affinity.preferred if affinity else ()
@@ -125,7 +125,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
                 return Status(Code.ERROR, self.name, (text,))
         return terms
 
-    def score(self, data: list[PreferredSchedulingTerm], state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: list[PreferredSchedulingTerm], state: State, i: int, nodes: Ints) -> Ints:
         """Add up the weights of the terms that match."""
         total: Ints = np.zeros(len(nodes), dtype=np.int64)
         for term in data:
@@ -138,7 +138,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         return default_normalize(scores)
 
 
-def _node_affinity(cluster: "Cluster", i: int) -> NodeAffinitySpec | None:
+def _node_affinity(cluster: Cluster, i: int) -> NodeAffinitySpec | None:
     affinity = cluster.pods[i].pod.spec.affinity
     return affinity.node_affinity if affinity else None
 
@@ -166,5 +166,5 @@ def _named_nodes(selector: NodeSelector) -> frozenset[str] | None:
 
 
 @cached(Dependency.NODES)
-def _cached_term_mask(cluster: "Cluster", term: "CompiledTerm") -> Bools:
+def _cached_term_mask(cluster: Cluster, term: CompiledTerm) -> Bools:
     return term_mask(cluster, term)

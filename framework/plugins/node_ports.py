@@ -56,7 +56,7 @@ class NodePorts(LocalFilter):
         """Whether the pod has no host ports."""
         return not self.cluster.pods[i].ports
 
-    def pre_filter(self, state: "State", i: int) -> _PortConflicts | None:
+    def pre_filter(self, state: State, i: int) -> _PortConflicts | None:
         """Count the pods in the way on each node; skips a pod without host ports."""
         ports = self.cluster.pods[i].ports
         if not ports:
@@ -64,7 +64,7 @@ class NodePorts(LocalFilter):
         matcher = port_matcher(self.cluster, ports)
         return _PortConflicts(matcher, state.counts(matcher))
 
-    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Name each occupied port and the pod that uses it."""
         cluster = self.cluster
         with_ports = [j for j in state.pods_on(fork.node) if cluster.pods[j].ports]
@@ -78,11 +78,11 @@ class NodePorts(LocalFilter):
                 shortfalls.append(Shortfall(f"host port {name}", text, facts=facts))
         return tuple(shortfalls)
 
-    def filter_nodes(self, data: _PortConflicts, state: "State", i: int, nodes: Nodes) -> Verdicts:
+    def filter_nodes(self, data: _PortConflicts, state: State, i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes."""
         return (data.conflicts[nodes] > 0).astype(np.uint8)
 
-    def fork(self, data: _PortConflicts, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: _PortConflicts, state: State, i: int, n: int) -> _Fork:
         """Return how many pods are in the way on the node."""
         return _Fork(data.matcher, n, int(data.conflicts[n]))
 
@@ -115,7 +115,7 @@ class NodePorts(LocalFilter):
         return (REASON,)
 
 
-def port_matcher(cluster: "Cluster", ports: frozenset[HostPort]) -> Matcher:
+def port_matcher(cluster: Cluster, ports: frozenset[HostPort]) -> Matcher:
     """Return the matcher of the pods that hold a host port in conflict with any of these."""
 
     def weigh() -> dict[int, int]:
@@ -127,7 +127,7 @@ def port_matcher(cluster: "Cluster", ports: frozenset[HostPort]) -> Matcher:
 
 
 @cached(Dependency.STRUCTURE)
-def _pods_by_port(cluster: "Cluster") -> dict[int, list[int]]:
+def _pods_by_port(cluster: Cluster) -> dict[int, list[int]]:
     """Return, for each host port number, a pod of each count class that uses it."""
     holders: dict[int, list[int]] = {}
     for j in cluster.count_class_representatives:
@@ -137,6 +137,6 @@ def _pods_by_port(cluster: "Cluster") -> dict[int, list[int]]:
 
 
 @cached(Dependency.PODS, key=lambda _cluster, matcher: matcher.number)
-def _holders(cluster: "Cluster", matcher: Matcher) -> Ints:
+def _holders(cluster: Cluster, matcher: Matcher) -> Ints:
     """Return the pods of a matcher; shared, because many classes want the same ports."""
     return cluster.matched_pods(matcher)

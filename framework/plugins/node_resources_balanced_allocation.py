@@ -36,12 +36,12 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
     name: ClassVar[str] = names.BALANCED_ALLOCATION
     scope: ClassVar[Scope] = Scope.PODS
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._resources = cast("NodeResourcesBalancedAllocationArgs", args).resources
         self._scored: dict[tuple[int, ...], ScoredResources | None] = {}
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> ScoredResources | None:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> ScoredResources | None:
         """Choose the resources that count; skips a pod that requests none of them."""
         request = self.cluster.pods[i].request
         if request not in self._scored:
@@ -55,7 +55,7 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
         """Return True: the score depends only on a node's load."""
         return True
 
-    def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: ScoredResources, state: State, i: int, nodes: Ints) -> Ints:
         """Score how much the shares deviate from their mean, ignoring resources that the node lacks."""
         has_resource, allocatable, requested = data.on(state, nodes)
         allocatable = allocatable.astype(np.float64)

@@ -84,7 +84,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     name: ClassVar[str] = names.NODE_RESOURCES_FIT
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNRESOLVABLE)
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         fit = cast("NodeResourcesFitArgs", args)
         self._is_checked = checked_resources(cluster, fit)
@@ -107,7 +107,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         self._free_by_priority: dict[int, FreeCapacity] = {}
         self._served = {cluster.resource_index[name] for name in mapped_resources(cluster)}
 
-    def pre_filter(self, state: "State", i: int) -> ResourceRequests:
+    def pre_filter(self, state: State, i: int) -> ResourceRequests:
         """Return the pod's requests, in the order in which shortages are reported."""
         info = self.cluster.pods[i]
         requests = self._requests.get(info.request)
@@ -130,13 +130,13 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         """
         return isinstance(data, ScoredResources) or not any(data.served_by_devices)
 
-    def filter_nodes(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
+    def filter_nodes(self, data: ResourceRequests, state: State, i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes."""
         is_all = isinstance(nodes, slice) and nodes == _ALL
         free = self.free_capacity(state) if is_all else free_on(state, nodes)
         return self.verdicts_of(data, self.shortages(data, free, nodes), nodes)
 
-    def passing(self, data: ResourceRequests, state: "State", i: int) -> Bools:
+    def passing(self, data: ResourceRequests, state: State, i: int) -> Bools:
         """Return the nodes that have no shortage."""
         return self.fitting(data, self.free_capacity(state), self._all_nodes)
 
@@ -148,7 +148,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         loops.exclude_short_nodes(passed, free, data.table)
         return passed
 
-    def free_capacity(self, state: "State", i: int | None = None) -> Amounts:
+    def free_capacity(self, state: State, i: int | None = None) -> Amounts:
         """Return `FreeCapacity.of` a state; without a pod, nominations are ignored."""
         if i is None or not state.nominated:
             return self._free.of(state)
@@ -182,7 +182,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         # An oversized request is also insufficient, so the sum is 0, `_SHORT` or `_OVERSIZED`.
         return verdicts if oversized is None else verdicts + oversized.view(np.uint8)
 
-    def fork(self, data: ResourceRequests, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: ResourceRequests, state: State, i: int, n: int) -> _Fork:
         """Return the node's free capacity."""
         cluster = self.cluster
         if any(data.served_by_devices):
@@ -243,7 +243,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         insufficient = [self._reasons[r] for r, amount, free in short if amount > free]
         return ((TOO_MANY_PODS,) if fork.slots < 1 else ()) + tuple(insufficient)
 
-    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Report every shortage with its amounts."""
         cluster, n = self.cluster, fork.node
         shortfalls: list[Shortfall] = []
@@ -256,7 +256,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
                 )
         return tuple(shortfalls)
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> ScoredResources:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> ScoredResources:
         """Choose the resources that count, made once for equal requests."""
         request = self.cluster.pods[i].score_request
         scored = self._scored.get(request)
@@ -265,7 +265,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             self._scored[request] = scored
         return scored
 
-    def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: ScoredResources, state: State, i: int, nodes: Ints) -> Ints:
         """Average the configured resources' scores by weight."""
         has_resource, allocatable, used = data.on(state, nodes)
         points, weights = self._points(used, allocatable), data.selection.weights
@@ -302,7 +302,7 @@ def any_shortage(shortages: Sequence[tuple[str, Bools]]) -> Bools:
     return union
 
 
-def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[bool]:
+def checked_resources(cluster: Cluster, fit: NodeResourcesFitArgs) -> list[bool]:
     """Return whether the plugin checks each resource of the cluster; extended ones may be ignored."""
     ignored, groups = set(fit.ignored_resources), set(fit.ignored_resource_groups)
     return [
@@ -311,7 +311,7 @@ def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[boo
     ]
 
 
-def resource_demand(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
+def resource_demand(cluster: Cluster, i: int) -> tuple[int, ...] | None:
     """Return the free capacity that pod i needs, by cluster resource; 0 for ignored resources.
 
     Returns
@@ -330,7 +330,7 @@ def resource_demand(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
 
 
 @cached(Dependency.INPUT, any_queue=True)
-def _checked_by_profile(cluster: "Cluster") -> dict[str, list[bool] | None]:
+def _checked_by_profile(cluster: Cluster) -> dict[str, list[bool] | None]:
     """Return `checked_resources` for each profile; None if it does not filter by resources."""
     return {
         name: checked_resources(cluster, cast("NodeResourcesFitArgs", profile.args(names.NODE_RESOURCES_FIT)))

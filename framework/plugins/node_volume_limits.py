@@ -57,7 +57,7 @@ class _Incoming(NamedTuple):
     """A pod's volumes, and the state in which it is filtered."""
 
     volumes: PodAttachments
-    state: "State"
+    state: State
     pod: int
 
 
@@ -104,14 +104,14 @@ class NodeVolumeLimits(FilterPlugin):
         """Whether the pod has no volumes that affect scheduling."""
         return uses_of(self.cluster).of(i) is NOTHING
 
-    def pre_filter(self, state: "State", i: int) -> _Incoming | None:
+    def pre_filter(self, state: State, i: int) -> _Incoming | None:
         """Return the pod's volumes of drivers with a limit; skip a pod that has none."""
         if state.volumes is None:
             return None
         pod_volumes = attachments_of(self.cluster).exclusive_and_shared(i)
         return _Incoming(pod_volumes, state, i) if pod_volumes.exclusive or pod_volumes.shared else None
 
-    def filter_all(self, data: _Incoming, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: _Incoming, state: State, i: int) -> Verdicts:
         """Return every node's verdict."""
         assert state.volumes is not None
         attachments = attachments_of(self.cluster)
@@ -133,14 +133,14 @@ class NodeVolumeLimits(FilterPlugin):
             verdicts[self._lacks_driver(data.volumes)] = _ABSENT
         return verdicts
 
-    def possible_nodes(self, i: int) -> "Bools | None":
+    def possible_nodes(self, i: int) -> Bools | None:
         """Return the nodes on which every driver is installed that must be; None for all."""
         if uses_of(self.cluster).of(i) is NOTHING or not attachments_of(self.cluster).absent:
             return None
         absent = self._lacks_driver(attachments_of(self.cluster).exclusive_and_shared(i))
         return ~absent if absent.any() else None
 
-    def _lacks_driver(self, data: PodAttachments) -> "Bools":
+    def _lacks_driver(self, data: PodAttachments) -> Bools:
         """Return the nodes that lack a driver which must be there; bool[N]."""
         attachments = attachments_of(self.cluster)
         mask = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
@@ -150,7 +150,7 @@ class NodeVolumeLimits(FilterPlugin):
                 mask |= attachments.absent[driver] & attachments.nodes_that_count(plugin)
         return mask
 
-    def fork(self, data: _Incoming, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: _Incoming, state: State, i: int, n: int) -> _Fork:
         """Return the node's attached volumes for the relevant drivers."""
         assert state.volumes is not None
         attachments = attachments_of(self.cluster)
@@ -169,11 +169,11 @@ class NodeVolumeLimits(FilterPlugin):
         absent = attachments.missing_drivers(data.volumes, n)
         return _Fork(n, absent, exclusive_counts, shared, counts, limits, state.volumes.attached, {})
 
-    def concerned(self, data: _Incoming) -> "Bools":
+    def concerned(self, data: _Incoming) -> Bools:
         """Return which pods have volumes."""
         return with_volumes(self.cluster)
 
-    def as_capacity(self, data: _Incoming, state: "State", i: int) -> NodeCapacity:
+    def as_capacity(self, data: _Incoming, state: State, i: int) -> NodeCapacity:
         """Describe the limit as a resource on nodes that stay below it, or have only exclusive volumes.
 
         On the result's `nodes`, the filter passes exactly if `spare`, plus the `usage` of the pods that are
@@ -183,7 +183,7 @@ class NodeVolumeLimits(FilterPlugin):
         n_exclusive_by_driver, has_irregular = attachments_of(cluster).volume_kinds
         nominees, nominee_nodes = state.nominations.competitors_among(i, with_volumes(cluster))
 
-        def arriving(amounts: "Ints") -> "Ints":
+        def arriving(amounts: Ints) -> Ints:
             """Sum an amount per pod over each node's nominated pods."""
             totals: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
             np.add.at(totals, nominee_nodes, amounts[nominees])
@@ -210,7 +210,7 @@ class NodeVolumeLimits(FilterPlugin):
         # On a node that stays below the limit, an inexact sum does no harm: `spare` is never negative there.
         return NodeCapacity(nodes=stays_below_limit | regular, usage=usage, spare=headroom - arriving(usage))
 
-    def _headroom(self, data: _Incoming) -> "Ints":
+    def _headroom(self, data: _Incoming) -> Ints:
         """Return how many more volumes each node can attach after the pod's; negative if they may not fit.
 
         All of the pod's volumes count as new, because a shared one becomes new once its other user has left.
@@ -227,7 +227,7 @@ class NodeVolumeLimits(FilterPlugin):
         return headroom
 
     def filter_after_changes(
-        self, data: _Incoming, nodes: "Ints", pods: "Ints", positions: "Ints", signs: "Ints"
+        self, data: _Incoming, nodes: Ints, pods: Ints, positions: Ints, signs: Ints
     ) -> Verdicts:
         """Return the verdicts of `nodes` after adding and removing pods.
 
@@ -237,7 +237,7 @@ class NodeVolumeLimits(FilterPlugin):
         assert state.volumes is not None
         n_exclusive_by_driver, has_irregular = attachments.volume_kinds
 
-        def by_node(amounts: "Ints") -> "Ints":
+        def by_node(amounts: Ints) -> Ints:
             return np.bincount(positions, weights=amounts, minlength=len(nodes)).astype(np.int64)
 
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
@@ -309,7 +309,7 @@ class NodeVolumeLimits(FilterPlugin):
                 new[volume.driver] = new.get(volume.driver, 0) + 1
         return new
 
-    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Return each driver's number of excess volumes, or the missing drivers."""
         if verdict == _ABSENT:
             return tuple(
@@ -326,7 +326,7 @@ class NodeVolumeLimits(FilterPlugin):
                 shortfalls.append(Shortfall(driver, text, over / count, facts))
         return tuple(shortfalls)
 
-    def reason_keys(self, data: _Incoming, state: "State", nodes: "Ints") -> "Ints":
+    def reason_keys(self, data: _Incoming, state: State, nodes: Ints) -> Ints:
         """Return a key for each node that lacks a driver, whose message names it; 0 for other nodes."""
         lacks_driver = self._lacks_driver(data.volumes)[nodes]
         if len(attachments_of(self.cluster).absent) == 1:  # all messages name the same driver
@@ -339,10 +339,10 @@ class NodeVolumeLimits(FilterPlugin):
 
 
 @cached(Dependency.STRUCTURE, any_queue=True)
-def _irregular_pods(cluster: "Cluster") -> "Ints":
+def _irregular_pods(cluster: Cluster) -> Ints:
     return attachments_of(cluster).volume_kinds.has_irregular.nonzero()[0]
 
 
 @cached(Dependency.PODS, any_queue=True)
-def _no_usage(cluster: "Cluster") -> "Ints":
+def _no_usage(cluster: Cluster) -> Ints:
     return np.zeros(len(cluster.pods), dtype=np.int64)

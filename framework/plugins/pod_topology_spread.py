@@ -180,7 +180,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
     fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNRESOLVABLE, Code.UNSCHEDULABLE)
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._by_class: dict[int, list[_Rule]] = {}
         self._soft_by_class: dict[int, _SoftRules | None] = {}
@@ -197,7 +197,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
         """Whether the pod has no hard constraints."""
         return not self._rules(i)
 
-    def pre_filter(self, state: "State", i: int) -> list[_Count] | None:
+    def pre_filter(self, state: State, i: int) -> list[_Count] | None:
         """Count matching pods in every domain; skips a pod without hard constraints."""
         return [_count(rule, state) for rule in self._rules(i)] or None
 
@@ -210,7 +210,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
             if not (fallbacks and constraint.criteria)
         ]
 
-    def filter_all(self, data: list[_Count], state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: list[_Count], state: State, i: int) -> Verdicts:
         """Filter every node by its first constraint that fails."""
         verdicts: Verdicts | None = None
         for count in data:
@@ -221,7 +221,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
         assert verdicts is not None  # without a constraint the plugin skips
         return verdicts
 
-    def passing(self, data: list[_Count], state: "State", i: int) -> Bools:
+    def passing(self, data: list[_Count], state: State, i: int) -> Bools:
         """Return the nodes on which no constraint fails."""
         passes: Bools | None = None
         for count in data:
@@ -230,7 +230,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
         assert passes is not None  # without a constraint the plugin skips
         return passes
 
-    def fork(self, data: list[_Count], state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: list[_Count], state: State, i: int, n: int) -> _Fork:
         """Return the node with no change yet."""
         return _Fork(data, n, [0] * len(data))
 
@@ -287,7 +287,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
                 return _SKEWED
         return 0
 
-    def node_rejection(self, state: "State", i: int, n: int) -> Status | None:
+    def node_rejection(self, state: State, i: int, n: int) -> Status | None:
         """Filter one node by its first constraint that fails."""
         for rule in self._rules(i):
             domain = rule.domains.ids.item(n)
@@ -311,7 +311,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
         """Return the reason for a verdict."""
         return (MISSING_LABEL if verdict == _NO_KEY else MISMATCH,)
 
-    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Report the resulting skew of every constraint that fails."""
         shortfalls: list[Shortfall] = []
         for count, delta in zip(fork.counts, fork.deltas, strict=True):
@@ -349,7 +349,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
         return self._soft_by_class[claimless_class]
 
     def best_node_by_loop(
-        self, loops: "Loops", state: "State", i: int, passed: Bools, ranks: Ints, weight: int
+        self, loops: Loops, state: State, i: int, passed: Bools, ranks: Ints, weight: int
     ) -> int | None:
         """Return the result of `best_node_with_spread`, or None if that does not cover pod i."""
         soft = self._soft_rules(i)
@@ -373,7 +373,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
             *constraints[-1],
         )
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> _Preference | None:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> _Preference | None:
         """Count matching pods in the domains of the feasible nodes; skips a pod without soft constraints."""
         soft = self._soft_rules(i)
         if soft is None:
@@ -391,7 +391,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
             counts.append(_SoftCount(has_key, matching, weight, rule.max_skew))
         return _Preference(ignored, counts)
 
-    def score(self, data: _Preference, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: _Preference, state: State, i: int, nodes: Ints) -> Ints:
         """Return the rounded sum over constraints of count * ln(domains + 2) + maxSkew - 1."""
         total = np.zeros(len(nodes), dtype=np.float64)
         for has_key, matching, weight, max_skew in data.counts:
@@ -414,7 +414,7 @@ class PodTopologySpread(DomainFilter, ScorePlugin):
         return inverted if data.ignored is None else np.where(data.ignored, 0, inverted)
 
 
-def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) -> _Rule:
+def _make_rule(cluster: Cluster, i: int, constraint: spread.SpreadConstraint) -> _Rule:
     domains = cluster.domains(constraint.topology_key)
     eligible = _eligible_domains(cluster, domains, spread.eligible_nodes(cluster, i, constraint))
     matcher = update_matcher = spread.count_matcher(cluster, constraint)
@@ -435,7 +435,7 @@ def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) 
     )
 
 
-def _make_soft_rules(cluster: "Cluster", i: int) -> _SoftRules | None:
+def _make_soft_rules(cluster: Cluster, i: int) -> _SoftRules | None:
     constraints = spread.soft_constraints(cluster, i)
     if not constraints:
         return None
@@ -452,7 +452,7 @@ def _make_soft_rules(cluster: "Cluster", i: int) -> _SoftRules | None:
     return _SoftRules(None if np.count_nonzero(has_keys) == len(has_keys) else has_keys, rules)
 
 
-def _matching(rule: _SoftRule, state: "State") -> Ints:
+def _matching(rule: _SoftRule, state: State) -> Ints:
     """Return the matching pods of each domain, or of each node if the rule has no bins."""
     if rule.matcher is None:
         return np.zeros(state.cluster.n_nodes if rule.bins is None else rule.bins.size, dtype=np.int64)
@@ -461,7 +461,7 @@ def _matching(rule: _SoftRule, state: "State") -> Ints:
     return state.tally(rule.matcher, rule.bins, alive=True)
 
 
-def _count(rule: _Rule, state: "State") -> _Count:
+def _count(rule: _Rule, state: State) -> _Count:
     if rule.matcher is None:
         counts = np.zeros(rule.domains.size, dtype=np.int64)
     else:
@@ -473,7 +473,7 @@ def _count(rule: _Rule, state: "State") -> _Count:
     return _Count(rule, counts, min_domain, counts.item(min_domain))
 
 
-def _count_one_domain(rule: _Rule, state: "State", domain: int) -> tuple[int, int]:
+def _count_one_domain(rule: _Rule, state: State, domain: int) -> tuple[int, int]:
     """Return the matching pods of a domain, and `_Count.min_count`."""
     _, numbers, bins = rule.eligible
     occupied = {} if rule.matcher is None else state.sparse_tally(rule.matcher, bins, alive=True)
@@ -491,7 +491,7 @@ def _round(values: NDArray[np.float64]) -> Ints:
 
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, domains, eligible: (domains.key, id(eligible)))
-def _eligible_domains(cluster: "Cluster", domains: "Domains", eligible: Bools) -> _EligibleDomains:
+def _eligible_domains(cluster: Cluster, domains: Domains, eligible: Bools) -> _EligibleDomains:
     """Return the domains of a shared mask. The result holds the mask, which keeps its id, the key, valid."""
     numbers = domains.exists(eligible).nonzero()[0]
     return _EligibleDomains(eligible, numbers, domains.bins_of(eligible))

@@ -59,7 +59,7 @@ class QueueQuota(FilterPlugin):
         """Whether the pod needs no quota."""
         return not is_charged(self.cluster, i)
 
-    def pre_filter(self, state: "State", i: int) -> _Shortfalls | None:
+    def pre_filter(self, state: State, i: int) -> _Shortfalls | None:
         """Find the exceeded quotas."""
         if state.quotas is None or not is_charged(self.cluster, i):
             return None
@@ -71,11 +71,11 @@ class QueueQuota(FilterPlugin):
                 shortfalls.exceeded.append(found)
         return shortfalls
 
-    def filter_all(self, data: _Shortfalls, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: _Shortfalls, state: State, i: int) -> Verdicts:
         """Return every node's verdict."""
         return (data.of_node >= 0).astype(np.uint8)
 
-    def fork(self, data: _Shortfalls, state: "State", i: int, n: int) -> Shortfall | None:
+    def fork(self, data: _Shortfalls, state: State, i: int, n: int) -> Shortfall | None:
         """Return the node's shortfall."""
         return data.exceeded[int(data.of_node[n])] if data.of_node[n] >= 0 else None
 
@@ -87,10 +87,10 @@ class QueueQuota(FilterPlugin):
         """Name the quota."""
         return (f"Insufficient quota for {fork.what}",)
 
-    def reason_keys(self, data: _Shortfalls, state: "State", nodes: Ints) -> Ints:
+    def reason_keys(self, data: _Shortfalls, state: State, nodes: Ints) -> Ints:
         """Return a key that is equal for nodes on which the same quota is exceeded."""
         return data.of_node[nodes] + 1
 
-    def shortfalls(self, fork: Shortfall, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: Shortfall, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Return the exceeded quota with the requested, used and allowed amounts."""
         return (fork,)

@@ -32,7 +32,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
 
     name: ClassVar[str] = names.TAINT_TOLERATION
 
-    def __init__(self, cluster: "Cluster", args: "PluginArgs") -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._by_tolerations: dict[tuple[Toleration, ...], Verdicts] = {}
         self._first_node_with_same_taints: Ints | None = None
@@ -55,7 +55,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
                 taint = first_untolerated(cluster.nodes[n].spec.taints, tolerations, cluster.gates)
                 verdicts[n] = taint is not None
 
-    def reason_keys(self, data: Verdicts, state: "State", nodes: Ints) -> Ints:
+    def reason_keys(self, data: Verdicts, state: State, nodes: Ints) -> Ints:
         """Return a key for each distinct list of taints."""
         if self._first_node_with_same_taints is None:
             first: dict[object, int] = {}
@@ -92,7 +92,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
         """Return the pod's tolerations."""
         return self.cluster.pods[i].pod.spec.tolerations
 
-    def score(self, data: Any, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: Any, state: State, i: int, nodes: Ints) -> Ints:
         """Count untolerated PreferNoSchedule taints."""
         return _soft_taint_counts(self.cluster, self.cluster.pods[i].pod.spec.tolerations)[nodes]
 
@@ -103,6 +103,6 @@ class TaintToleration(StaticFilter, ScorePlugin):
 
 # `Dependency.TAINTS` covers only hard taints and cordons. PreferNoSchedule taints belong to `NODES`.
 @cached(Dependency.NODES)
-def _soft_taint_counts(cluster: "Cluster", tolerations: "tuple[Toleration, ...]") -> Ints:
+def _soft_taint_counts(cluster: Cluster, tolerations: tuple[Toleration, ...]) -> Ints:
     counts = [count_soft_untolerated(taints, tolerations, cluster.gates) for taints in cluster.taints.lists]
     return np.array(counts, dtype=np.int64)[cluster.taints.of_node]

@@ -58,7 +58,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
     # Every combination of the flags in `REASONS`, from 1 to `ALL`, is unresolvable.
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, *[Code.UNRESOLVABLE] * ALL)
 
-    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+    def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._shape = shape_table(cast("VolumeBindingArgs", args).shape or _MOST_FREE)
 
@@ -75,12 +75,12 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         claims = claims_of(self.cluster).of(i)
         return claims is not None and bool(claims.unbound)
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> BindingRequest | None:
+    def pre_score(self, state: State, i: int, nodes: Ints) -> BindingRequest | None:
         """Skip a pod without unbound claims."""
         binding_request = self.pre_filter(state, i) if self.may_prefer(i) else None
         return binding_request if isinstance(binding_request, BindingRequest) else None
 
-    def score(self, data: BindingRequest, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: BindingRequest, state: State, i: int, nodes: Ints) -> Ints:
         """Return the rounded mean of the storage classes' scores."""
         scores = np.zeros(len(nodes), dtype=np.int64)
         for k, n in enumerate(nodes.tolist()):
@@ -93,7 +93,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         """Whether the pod uses no claims."""
         return claims_of(self.cluster).of(i) is None
 
-    def pre_filter(self, state: "State", i: int) -> BindingRequest | Status | None:
+    def pre_filter(self, state: State, i: int) -> BindingRequest | Status | None:
         """Classify the pod's claims; skip a pod without any, and reject one whose claims cannot be bound."""
         claims = claims_of(self.cluster).of(i)
         if claims is None:
@@ -113,11 +113,11 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         claims = claims_of(self.cluster).of(i)
         return claims is not None and bool(claims.rejection_reason)
 
-    def filter_all(self, data: BindingRequest, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: BindingRequest, state: State, i: int) -> Verdicts:
         """Return every node's verdict."""
         return binder_of(self.cluster).verdicts(data)
 
-    def fork(self, data: BindingRequest, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: BindingRequest, state: State, i: int, n: int) -> _Fork:
         """Return the node; adding or removing pods does not affect volumes."""
         return _Fork(data, n)
 
@@ -125,7 +125,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         """Return the node's verdict."""
         return binder_of(self.cluster).verdict(fork.claims, fork.node)
 
-    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Name the claims that may have caused the verdict: inaccessible bound ones, or unbound ones."""
         claims = claims_of(self.cluster).of(i)
         assert claims is not None

@@ -69,7 +69,7 @@ class VolumeRestrictions(FilterPlugin):
         """Whether the pod has no volumes that affect scheduling."""
         return uses_of(self.cluster).of(i) is NOTHING
 
-    def pre_filter(self, state: "State", i: int) -> _VolumeConflicts | Status | None:
+    def pre_filter(self, state: State, i: int) -> _VolumeConflicts | Status | None:
         """Find conflicting pods; skip a pod without disks whose exclusive claims are unused."""
         uses = uses_of(self.cluster).of(i)
         volumes = state.volumes
@@ -100,13 +100,13 @@ class VolumeRestrictions(FilterPlugin):
         claims = storage_of(self.cluster).claims
         return any(use.key not in claims for use in uses_of(self.cluster).of(i).named_claims)
 
-    def filter_all(self, data: _VolumeConflicts, state: "State", i: int) -> Verdicts:
+    def filter_all(self, data: _VolumeConflicts, state: State, i: int) -> Verdicts:
         """Return every node's verdict."""
         verdicts: Verdicts = np.full(self.cluster.n_nodes, _IN_USE if data.in_use > 0 else 0, dtype=np.uint8)
         verdicts[[n for n, count in data.disk_conflicts.items() if count]] = _DISK
         return verdicts
 
-    def fork(self, data: _VolumeConflicts, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: _VolumeConflicts, state: State, i: int, n: int) -> _Fork:
         """Return the conflicts on the node, and those of the claims."""
         return _Fork(data, n, data.disk_conflicts.get(n, 0), data.in_use)
 
@@ -134,7 +134,7 @@ class VolumeRestrictions(FilterPlugin):
             return _DISK
         return _IN_USE if fork.in_use > 0 else 0
 
-    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: State, i: int) -> tuple[Shortfall, ...]:
         """Name the pods that have the disks, or the claims that others use."""
         cluster, uses = self.cluster, uses_of(self.cluster)
         if verdict == _DISK:

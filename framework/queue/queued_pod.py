@@ -27,8 +27,8 @@ class Group:
     gating_plugin: str
     priority: int
     key: Hashable
-    siblings: dict[Hashable, "Group"] = field(repr=False)
-    pods: dict[str, "QueuedPod"] = field(default_factory=dict)
+    siblings: dict[Hashable, Group] = field(repr=False)
+    pods: dict[str, QueuedPod] = field(default_factory=dict)
 
 
 @dataclass(slots=True, eq=False)

@@ -7,7 +7,7 @@ again. Such periods are counted, and not run.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ..definitions.arrays import Ints
     from .queued_pod import Verdict
     from .scheduling_queue import SchedulingQueue
-
-Key = TypeVar("Key")
 
 
 class Attempts(NamedTuple):
@@ -158,5 +156,5 @@ class Repeater:
         return None
 
 
-def _repeat_growth(counts: Counter[Key], before: Counter[Key], n_times: int) -> None:
+def _repeat_growth[Key](counts: Counter[Key], before: Counter[Key], n_times: int) -> None:
     counts.update({key: n_times * n for key, n in (counts - before).items()})

@@ -33,7 +33,7 @@ class TermGroup:
 
 
 @cached(Dependency.NODES)
-def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
+def term_groups(cluster: Cluster, kind: TermKind) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind over all pods of the cluster."""
     # For each term, how often the pods of each count class (`PodInfo.count_class`) carry it.
     weights: dict[AffinityTerm, dict[int, int]] = {}
@@ -48,14 +48,14 @@ def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
 
 
 @cached(Dependency.NODES)
-def _terms_by_count_class(cluster: "Cluster") -> list[tuple[int, PodTerms]]:
+def _terms_by_count_class(cluster: Cluster) -> list[tuple[int, PodTerms]]:
     """Return the count classes whose pods have any term, with their terms."""
     all_terms = enumerate([cluster.pods[i].terms for i in cluster.count_class_representatives])
     return [entry for entry in all_terms if entry[1] is not NO_TERMS]
 
 
 @cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_class))
-def matching_term_groups(cluster: "Cluster", kind: TermKind, i: int) -> tuple[TermGroup, ...]:
+def matching_term_groups(cluster: Cluster, kind: TermKind, i: int) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind, over all pods of the cluster, that match incoming pod i."""
     groups, families = term_groups(cluster, kind), _matching_families(cluster, kind, i)
     numbers = (k for family, excepted in families for k in family.members if k not in excepted)
@@ -63,7 +63,7 @@ def matching_term_groups(cluster: "Cluster", kind: TermKind, i: int) -> tuple[Te
 
 
 @cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_class))
-def matching_carriers(cluster: "Cluster", kind: TermKind, i: int) -> tuple[TermGroup, ...]:
+def matching_carriers(cluster: Cluster, kind: TermKind, i: int) -> tuple[TermGroup, ...]:
     """Return the `matching_term_groups` summed by family. Each sum's term lacks the `NotIn` requirements."""
     groups, matchers = term_groups(cluster, kind), cluster.matchers
     sums = []
@@ -78,7 +78,7 @@ def matching_carriers(cluster: "Cluster", kind: TermKind, i: int) -> tuple[TermG
     return tuple(sums)
 
 
-def term_matcher(cluster: "Cluster", *terms: AffinityTerm) -> Matcher | None:
+def term_matcher(cluster: Cluster, *terms: AffinityTerm) -> Matcher | None:
     """Return the matcher of the pods that satisfy all of an incoming pod's terms; None if no pod can."""
     pairs = [(term.namespaces, term.selector) for term in terms if term.selector is not None]
     if len(pairs) < len(terms):
@@ -96,7 +96,7 @@ class _Family:
     carriers: Matcher | None = None  # of all members, once that is needed
 
 
-def _matching_families(cluster: "Cluster", kind: TermKind, i: int) -> list[tuple[_Family, set[int]]]:
+def _matching_families(cluster: Cluster, kind: TermKind, i: int) -> list[tuple[_Family, set[int]]]:
     """Return the families of which a term matches incoming pod i, each with the members that do not."""
     if not term_groups(cluster, kind):
         return []
@@ -115,7 +115,7 @@ def _matching_families(cluster: "Cluster", kind: TermKind, i: int) -> list[tuple
 
 
 @cached(Dependency.NODES)
-def _family_index(cluster: "Cluster", kind: TermKind) -> SelectorIndex[_Family]:
+def _family_index(cluster: Cluster, kind: TermKind) -> SelectorIndex[_Family]:
     families: dict[AffinityTerm, _Family] = {}
     for number, group in enumerate(term_groups(cluster, kind)):
         if group.term.selector is None:

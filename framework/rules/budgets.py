@@ -41,19 +41,19 @@ class Budget:
     disrupted: frozenset[str]
     selector: CompiledSelector
 
-    def matches(self, cluster: "Cluster", i: int) -> bool:
+    def matches(self, cluster: Cluster, i: int) -> bool:
         """Whether the budget covers pod i."""
         info = cluster.pods[i]
         is_eligible = bool(info.labels) or cluster.release.empty_selectors_match
         return is_eligible and info.namespace == self.namespace and self.selector.matches(info.labels)
 
-    def charges(self, cluster: "Cluster", i: int) -> bool:
+    def charges(self, cluster: Cluster, i: int) -> bool:
         """Whether evicting pod i uses up a disruption: the budget covers it, and has not counted it yet."""
         return self.matches(cluster, i) and cluster.pods[i].pod.name not in self.disrupted
 
 
 @cached(Dependency.INPUT, any_queue=True)
-def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
+def budgets(cluster: Cluster) -> tuple[Budget, ...]:
     """Return the budgets that can cover a pod, in input order."""
     resolved: list[Budget] = []
     for pdb in cluster.snapshot.pod_disruption_budgets:
@@ -74,7 +74,7 @@ def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
 
 
 @cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_class, any_queue=True)
-def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
+def budgets_of(cluster: Cluster, i: int) -> tuple[Budget, ...]:
     """Return the budgets that cover pod i, in input order, even if they list it as disrupted."""
     info = cluster.pods[i]
     if not (info.labels or cluster.release.empty_selectors_match):
@@ -82,7 +82,7 @@ def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
     return tuple(budget_index(cluster).matching(info.namespace, info.labels))
 
 
-def charged_budgets(cluster: "Cluster", i: int) -> list[int]:
+def charged_budgets(cluster: Cluster, i: int) -> list[int]:
     """Return the indices of the budgets that evicting pod i uses: those that do not list it as disrupted."""
     info, known = cluster.pods[i], _charged_by_label_class(cluster)
     if (charged := known.get(info.label_class)) is None:
@@ -95,12 +95,12 @@ def charged_budgets(cluster: "Cluster", i: int) -> list[int]:
 
 
 @cached(Dependency.PODS, any_queue=True)
-def _charged_by_label_class(cluster: "Cluster") -> dict[int, tuple[int, ...]]:
+def _charged_by_label_class(cluster: Cluster) -> dict[int, tuple[int, ...]]:
     """Return the table of `charged_budgets`, for the label classes whose budgets list no disrupted pod."""
     return {}
 
 
 @cached(Dependency.INPUT, any_queue=True)
-def budget_index(cluster: "Cluster") -> SelectorIndex[Budget]:
+def budget_index(cluster: Cluster) -> SelectorIndex[Budget]:
     """Return the budgets by their selectors."""
     return SelectorIndex(((b.namespace,), b.selector, b) for b in budgets(cluster))

@@ -52,7 +52,7 @@ class Composite(Group):
             else:
                 yield child
 
-    def composites_in_subtree(self) -> Iterator["Composite"]:
+    def composites_in_subtree(self) -> Iterator[Composite]:
         """Yield the CompositePodGroups below it, children before parents, and itself at the end."""
         for child in self.children:
             if isinstance(child, Composite):
@@ -69,22 +69,22 @@ def leaves_of(group: Group) -> Iterator[Group]:
 
 
 @cached(Dependency.STRUCTURE)
-def composites(cluster: "Cluster") -> tuple[Composite, ...]:
+def composites(cluster: Cluster) -> tuple[Composite, ...]:
     """Return the roots of all valid trees that have members."""
     return _build_trees(cluster)
 
 
-def tree_of(cluster: "Cluster", group: Group) -> Composite | None:
+def tree_of(cluster: Cluster, group: Group) -> Composite | None:
     """Return the root of the tree that a PodGroup is part of; None for a group by itself."""
     return _by_leaf(cluster).get(group.index)
 
 
-def ancestors_of(cluster: "Cluster", group: Group) -> tuple[Composite, ...]:
+def ancestors_of(cluster: Cluster, group: Group) -> tuple[Composite, ...]:
     """Return the CompositePodGroups above a PodGroup, the root last."""
     return _above(cluster).get(group.index, ())
 
 
-def job_of(cluster: "Cluster", i: int) -> Group | None:
+def job_of(cluster: Cluster, i: int) -> Group | None:
     """Return the group of pod i as the user knows it: for a required part of a translated gang, the whole."""
     group = group_of(cluster, i)
     root = tree_of(cluster, group) if group else None
@@ -95,7 +95,7 @@ def _optional_pods(group: Group) -> int:
     return sum(max(len(leaf.members) - leaf.quorum, 0) for leaf in leaves_of(group))
 
 
-def gang_of(cluster: "Cluster", i: int) -> int | None:
+def gang_of(cluster: Cluster, i: int) -> int | None:
     """Return the index of the topmost gang that contains pod i; None if it is in no gang."""
     group = group_of(cluster, i)
     if group is None:
@@ -107,12 +107,12 @@ def gang_of(cluster: "Cluster", i: int) -> int | None:
 
 
 @cached(Dependency.STRUCTURE)
-def _by_leaf(cluster: "Cluster") -> dict[int, Composite]:
+def _by_leaf(cluster: Cluster) -> dict[int, Composite]:
     return {leaf.index: root for root in composites(cluster) for leaf in root.leaves()}
 
 
 @cached(Dependency.STRUCTURE)
-def _above(cluster: "Cluster") -> dict[int, tuple[Composite, ...]]:
+def _above(cluster: Cluster) -> dict[int, tuple[Composite, ...]]:
     ancestors: dict[int, tuple[Composite, ...]] = {}
     for root in composites(cluster):
         for item in root.composites_in_subtree():
@@ -121,7 +121,7 @@ def _above(cluster: "Cluster") -> dict[int, tuple[Composite, ...]]:
     return ancestors
 
 
-def _build_trees(cluster: "Cluster") -> tuple[Composite, ...]:
+def _build_trees(cluster: Cluster) -> tuple[Composite, ...]:
     trees = hierarchy(cluster)
     if trees is None:
         return ()
@@ -138,7 +138,7 @@ def _build_trees(cluster: "Cluster") -> tuple[Composite, ...]:
 class _TreeBuilder:
     """Makes trees, numbering CompositePodGroups after the groups, children before parents."""
 
-    def __init__(self, cluster: "Cluster", trees: Hierarchy) -> None:
+    def __init__(self, cluster: Cluster, trees: Hierarchy) -> None:
         self._cluster = cluster
         self._trees = trees
         self._leaves = {group.key: group for group in groups(cluster) if group.parent}

@@ -149,18 +149,18 @@ class _Definition(NamedTuple):
 
 
 @cached(Dependency.PODS)
-def groups(cluster: "Cluster") -> tuple[Group, ...]:
+def groups(cluster: Cluster) -> tuple[Group, ...]:
     """Return the groups of a cluster in the order of their first members; empty with GenericWorkload off."""
     return _build_groups(cluster)
 
 
-def group_of(cluster: "Cluster", i: int) -> Group | None:
+def group_of(cluster: Cluster, i: int) -> Group | None:
     """Return the group that pod i names, None if it names none."""
     number = _by_member(cluster).get(i)
     return None if number is None else groups(cluster)[number]
 
 
-def pinned_domains(cluster: "Cluster", state: "State", group: Group, key: str) -> frozenset[int]:
+def pinned_domains(cluster: Cluster, state: State, group: Group, key: str) -> frozenset[int]:
     """Return the domains of a key that members occupy, with `NO_DOMAIN` for nodes without the label.
 
     If the set is empty, the domain is still open. If it has one domain, all further members must go there.
@@ -170,17 +170,17 @@ def pinned_domains(cluster: "Cluster", state: "State", group: Group, key: str) -
     return frozenset(int(ids[n]) for n in (state.node_of[i] for i in group.members) if n >= 0)
 
 
-def required_keys(cluster: "Cluster", spec: GroupSpec) -> tuple[str, ...]:
+def required_keys(cluster: Cluster, spec: GroupSpec) -> tuple[str, ...]:
     """Return the topology keys that a group requires, as far as the gates honour them."""
     return _keys(_topology(cluster, spec), "Required")
 
 
 @cached(Dependency.PODS)
-def _by_member(cluster: "Cluster") -> dict[int, int]:
+def _by_member(cluster: Cluster) -> dict[int, int]:
     return {i: group.index for group in groups(cluster) for i in group.members}
 
 
-def _build_groups(cluster: "Cluster") -> tuple[Group, ...]:
+def _build_groups(cluster: Cluster) -> tuple[Group, ...]:
     if not cluster.gates.enabled("GenericWorkload"):
         return ()
     members: dict[GroupName, list[int]] = {}
@@ -197,7 +197,7 @@ def _build_groups(cluster: "Cluster") -> tuple[Group, ...]:
 class _GroupBuilder:
     """Creates the `Group`s of one cluster, given the members of each."""
 
-    def __init__(self, cluster: "Cluster", members: Mapping[GroupName, Sequence[int]]) -> None:
+    def __init__(self, cluster: Cluster, members: Mapping[GroupName, Sequence[int]]) -> None:
         self._cluster = cluster
         self._pod_groups = {
             item.key: _Definition(item.spec, item.api_version) for item in cluster.snapshot.pod_groups
@@ -274,13 +274,13 @@ class _GroupBuilder:
         )
 
 
-def _cycle_of(cluster: "Cluster", pods: Sequence[int]) -> WorkloadCycle:
+def _cycle_of(cluster: Cluster, pods: Sequence[int]) -> WorkloadCycle:
     """Return the workload cycle variant of the first pod whose schedulerName has a profile."""
     profiles = (cluster.profiles.get(cluster.pods[i].scheduler) for i in pods)
     return next((p.workload_cycle for p in profiles if p is not None), cluster.release.workload_cycle)
 
 
-def _deleted(cluster: "Cluster", pods: Sequence[int]) -> list[int]:
+def _deleted(cluster: Cluster, pods: Sequence[int]) -> list[int]:
     """Return the pods that wait in the queue while they are being deleted, in its order."""
     infos = [cluster.pods[i] for i in pods]
     waiting = [
@@ -294,13 +294,13 @@ def _deleted(cluster: "Cluster", pods: Sequence[int]) -> list[int]:
     return [info.index for info in sorted(waiting, key=queue_key)]
 
 
-def _is_schedulable(cluster: "Cluster", i: int) -> bool:
+def _is_schedulable(cluster: Cluster, i: int) -> bool:
     """Whether pod i is on a node, or waits for a scheduler that has a profile."""
     info = cluster.pods[i]
     return info.initial_node >= 0 or info.scheduler in cluster.profiles
 
 
-def _min_and_desired_count(cluster: "Cluster", spec: GroupSpec) -> tuple[int | None, int | None]:
+def _min_and_desired_count(cluster: Cluster, spec: GroupSpec) -> tuple[int | None, int | None]:
     """Return minCount and desiredCount, as far as the gates honour them."""
     policy = spec.scheduling_policy
     if policy.gang is not None:
@@ -310,13 +310,13 @@ def _min_and_desired_count(cluster: "Cluster", spec: GroupSpec) -> tuple[int | N
     return None, None
 
 
-def _topology(cluster: "Cluster", spec: GroupSpec) -> Sequence[TopologyConstraint]:
+def _topology(cluster: Cluster, spec: GroupSpec) -> Sequence[TopologyConstraint]:
     if not cluster.gates.enabled("TopologyAwareWorkloadScheduling"):
         return ()
     return spec.scheduling_constraints.topology
 
 
-def is_evicted_whole(cluster: "Cluster", spec: GroupSpec) -> bool:
+def is_evicted_whole(cluster: Cluster, spec: GroupSpec) -> bool:
     """Whether running members may only be evicted all together (KEP-5710), as far as its gate is on."""
     return spec.disruption_mode == "all" and cluster.gates.enabled("WorkloadAwarePreemption")
 
@@ -328,7 +328,7 @@ def _keys(topology: Sequence[TopologyConstraint], mode: Literal["Required", "Pre
 class _Trees:
     """Answers why a group's tree is blocked, with the results cached for all groups of the tree."""
 
-    def __init__(self, cluster: "Cluster", members: Mapping[GroupName, Sequence[int]]) -> None:
+    def __init__(self, cluster: Cluster, members: Mapping[GroupName, Sequence[int]]) -> None:
         self._hierarchy = hierarchy(cluster)
         self._scheduler_supports_trees = knows_trees(cluster.gates)
         self._member_counts = {r.key: len(pods) for r, pods in members.items() if not r.workload}
@@ -388,7 +388,7 @@ class _Trees:
 
 
 def _pre_enqueue_message(
-    cluster: "Cluster",
+    cluster: Cluster,
     reference: GroupName,
     definition: _Definition | None,
     min_count: int | None,
@@ -411,7 +411,7 @@ def _pre_enqueue_message(
 
 
 @cached(Dependency.PODS)
-def _workload_keys(cluster: "Cluster") -> frozenset[str]:
+def _workload_keys(cluster: Cluster) -> frozenset[str]:
     return frozenset(item.key for item in cluster.snapshot.workloads)
 
 
@@ -440,7 +440,7 @@ def why_not_enqueued(
 
 
 def _inconsistency(
-    reference: GroupName, definition: _Definition | None, pods: Sequence["PodInfo"], cycle: WorkloadCycle
+    reference: GroupName, definition: _Definition | None, pods: Sequence[PodInfo], cycle: WorkloadCycle
 ) -> str | None:
     """Return the error for a group whose queued pods differ in a field that must be equal.
 

@@ -186,7 +186,7 @@ def knows_trees(gates: FeatureGates) -> bool:
 
 
 @cached(Dependency.STRUCTURE)
-def hierarchy(cluster: "Cluster") -> Hierarchy | None:
+def hierarchy(cluster: Cluster) -> Hierarchy | None:
     """Return the group trees of a cluster.
 
     If the scheduler does not support trees, these are only the trees that kubestow translated from other
@@ -207,7 +207,7 @@ def overlooked_parents(snapshot: Snapshot) -> list[str]:
     ]
 
 
-def _build_hierarchy(cluster: "Cluster") -> Hierarchy | None:
+def _build_hierarchy(cluster: Cluster) -> Hierarchy | None:
     native = knows_trees(cluster.gates)
     snapshot = cluster.snapshot
     composites = {

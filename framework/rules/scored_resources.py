@@ -54,7 +54,7 @@ class _Selection(NamedTuple):
 
 
 @cached(Dependency.NODES)
-def _selection(cluster: "Cluster", weighted: tuple[tuple[int, int], ...], defaults: bool) -> _Selection:
+def _selection(cluster: Cluster, weighted: tuple[tuple[int, int], ...], defaults: bool) -> _Selection:
     """Return the selection of some pairs of a resource's index and its weight."""
     numbers, weights = np.array(weighted, dtype=np.int64).reshape(-1, 2).T
     allocatable = cluster.allocatable[numbers]
@@ -86,8 +86,8 @@ class ScoredResources:
 
     @classmethod
     def of(
-        cls, cluster: "Cluster", i: int, resources: Sequence[ResourceSpec], *, defaults: bool
-    ) -> "ScoredResources":
+        cls, cluster: Cluster, i: int, resources: Sequence[ResourceSpec], *, defaults: bool
+    ) -> ScoredResources:
         """Choose the resources that count for pod i.
 
         Parameters
@@ -111,7 +111,7 @@ class ScoredResources:
         table: Amounts = np.array(cells, dtype=cluster.dtype).reshape(-1, 4)
         return cls(_selection(cluster, tuple(weighted), defaults), table)
 
-    def on(self, state: "State", nodes: Ints) -> tuple[Bools | None, Amounts, Amounts]:
+    def on(self, state: State, nodes: Ints) -> tuple[Bools | None, Amounts, Amounts]:
         """Return the amounts of some nodes.
 
         Returns

@@ -136,7 +136,7 @@ def parse_constraint(
 
 
 @cached(Dependency.INPUT, any_queue=True)
-def _args_by_profile(cluster: "Cluster") -> dict[str, PodTopologySpreadArgs]:
+def _args_by_profile(cluster: Cluster) -> dict[str, PodTopologySpreadArgs]:
     """Return the arguments of PodTopologySpread in each profile that enables the plugin."""
     return {
         name: cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
@@ -146,7 +146,7 @@ def _args_by_profile(cluster: "Cluster") -> dict[str, PodTopologySpreadArgs]:
 
 
 @cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
-def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
+def constraints_of(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
     """Return all constraints of pod i in the order written: its own, or its profile's defaults.
 
     Any constraint of the pod's own, hard or soft, disables the defaults. Default constraints combine the
@@ -164,7 +164,7 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
 
 
 def _as_written(
-    cluster: "Cluster", i: int
+    cluster: Cluster, i: int
 ) -> tuple[tuple[TopologySpreadConstraint, ...], CompiledSelector | None]:
     """Return the constraints that apply to pod i, and their selector if they are defaults."""
     info = cluster.pods[i]
@@ -177,7 +177,7 @@ def _as_written(
 
 
 @cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
-def hard_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
+def hard_constraints(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
     """Return the constraints that keep pod i from nodes: DoNotSchedule and not fallen back.
 
     Empty if the pod's profile does not filter with PodTopologySpread.
@@ -189,12 +189,12 @@ def hard_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]
     return tuple(hard) if hard and cluster.profile(i).filters(names.POD_TOPOLOGY_SPREAD) else ()
 
 
-def soft_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
+def soft_constraints(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
     """Return the constraints of pod i that only score: ScheduleAnyway, and those that fell back."""
     return tuple([c for c in constraints_of(cluster, i) if not c.is_hard])
 
 
-def fallen_back_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
+def fallen_back_constraints(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
     """Return the DoNotSchedule constraints of pod i whose fallback criteria all hold (KEP-3990).
 
     Empty if the pod's profile does not filter with PodTopologySpread, since they then never rejected a pod.
@@ -206,7 +206,7 @@ def fallen_back_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstrain
     return tuple(c for c in constraints_of(cluster, i) if c.fallen_back)
 
 
-def requires_all_keys(cluster: "Cluster", i: int) -> bool:
+def requires_all_keys(cluster: Cluster, i: int) -> bool:
     """Whether nodes that lack a soft constraint's key are ignored in pod i's score.
 
     They are, unless the constraints are the system's defaults.
@@ -217,7 +217,7 @@ def requires_all_keys(cluster: "Cluster", i: int) -> bool:
 
 
 @cached(Dependency.NODES, key=lambda _cluster, constraints: tuple([c.topology_key for c in constraints]))
-def nodes_with_keys(cluster: "Cluster", constraints: tuple[SpreadConstraint, ...]) -> Bools:
+def nodes_with_keys(cluster: Cluster, constraints: tuple[SpreadConstraint, ...]) -> Bools:
     """Return which nodes have the labels of all these constraints; bool[N], shared."""
     keys = tuple(dict.fromkeys(c.topology_key for c in constraints))
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
@@ -226,7 +226,7 @@ def nodes_with_keys(cluster: "Cluster", constraints: tuple[SpreadConstraint, ...
     return mask
 
 
-def counted_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint, has_keys: Bools) -> Bools:
+def counted_nodes(cluster: Cluster, i: int, constraint: SpreadConstraint, has_keys: Bools) -> Bools:
     """Return the nodes of a shared mask that pass the constraint's inclusion policies; bool[N], shared."""
     spec = cluster.pods[i].pod.spec
     masks = [has_keys]
@@ -238,12 +238,12 @@ def counted_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint, has_
 
 
 @cached(Dependency.NODES | Dependency.TAINTS, key=lambda _cluster, masks: tuple(map(id, masks)))
-def _intersection(cluster: "Cluster", masks: list[Bools]) -> tuple[Bools, list[Bools]]:
+def _intersection(cluster: Cluster, masks: list[Bools]) -> tuple[Bools, list[Bools]]:
     """Return the intersection of shared masks, and these. Holding them keeps their ids, the key, valid."""
     return cluster.arrays.shared(np.logical_and.reduce(masks)), masks
 
 
-def eligible_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Bools:
+def eligible_nodes(cluster: Cluster, i: int, constraint: SpreadConstraint) -> Bools:
     """Return which nodes take part in the count of one of pod i's DoNotSchedule constraints.
 
     They have every key of all the pod's hard constraints and pass the constraint's inclusion policies. For a
@@ -264,7 +264,7 @@ class _Eligibility(NamedTuple):
     spec: PodSpec
 
 
-def _eligibility_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Hashable:
+def _eligibility_key(cluster: Cluster, i: int, constraint: SpreadConstraint) -> Hashable:
     """Identify the fields that `eligible_nodes` reads, which many workloads share in memory."""
     info = cluster.pods[i]
     spec = info.pod.spec
@@ -280,7 +280,7 @@ def _eligibility_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -
 
 
 @cached(Dependency.NODES | Dependency.TAINTS, key=_eligibility_key)
-def _eligibility(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> _Eligibility:
+def _eligibility(cluster: Cluster, i: int, constraint: SpreadConstraint) -> _Eligibility:
     if constraint.fallen_back:
         keyed = tuple(c for c in constraints_of(cluster, i) if c.when == HARD)
     else:
@@ -289,7 +289,7 @@ def _eligibility(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> _E
     return _Eligibility(nodes, _mask_bytes(cluster, nodes)[1], cluster.pods[i].pod.spec)
 
 
-def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple[Hashable, ...]:
+def group_key(cluster: Cluster, i: int, constraint: SpreadConstraint) -> tuple[Hashable, ...]:
     """Return a key that is equal for constraints of pods that count the same pods by the same rule.
 
     That is: equal namespace, topology key, effective selector, maxSkew, minDomains and eligible nodes.
@@ -304,7 +304,7 @@ def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple
     )
 
 
-def count_matcher(cluster: "Cluster", constraint: SpreadConstraint) -> Matcher | None:
+def count_matcher(cluster: Cluster, constraint: SpreadConstraint) -> Matcher | None:
     """Return the matcher of the pods that a constraint counts; None if it counts none.
 
     Before 1.38, counting ignores an empty selector, although such a selector matches the pod itself.
@@ -313,7 +313,7 @@ def count_matcher(cluster: "Cluster", constraint: SpreadConstraint) -> Matcher |
     return None if selector is None else cluster.matchers.pods(frozenset((constraint.namespace,)), selector)
 
 
-def spread_matches(cluster: "Cluster", constraint: SpreadConstraint, i: int, j: int) -> bool:
+def spread_matches(cluster: Cluster, constraint: SpreadConstraint, i: int, j: int) -> bool:
     """Whether pod j counts for a constraint of pod i; the caller checks whether j terminates."""
     selector = constraint.counting_selector
     other = cluster.pods[j]
@@ -325,6 +325,6 @@ def spread_matches(cluster: "Cluster", constraint: SpreadConstraint, i: int, j: 
 
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, mask: id(mask))
-def _mask_bytes(cluster: "Cluster", mask: Bools) -> tuple[Bools, bytes]:
+def _mask_bytes(cluster: Cluster, mask: Bools) -> tuple[Bools, bytes]:
     """Return a shared mask and its bytes. Holding the mask keeps its id, the cache key, valid."""
     return mask, mask.tobytes()

@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-def unsupported(cluster: "Cluster") -> list[str]:
+def unsupported(cluster: Cluster) -> list[str]:
     """Return one line for each unsupported feature in use, naming the object and the feature."""
     return list(_incomplete_dra_profiles(cluster))
 
 
-def require_supported(cluster: "Cluster") -> None:
+def require_supported(cluster: Cluster) -> None:
     """Reject an instance that needs an unsupported feature.
 
     Raises
@@ -35,7 +35,7 @@ def require_supported(cluster: "Cluster") -> None:
         raise KubestowError(f"{cluster.snapshot.name}: {needs[0]}{more}")
 
 
-def _incomplete_dra_profiles(cluster: "Cluster") -> Iterator[str]:
+def _incomplete_dra_profiles(cluster: Cluster) -> Iterator[str]:
     """Find profiles that choose devices but never record the allocation.
 
     Claims would stay in allocation for ever, or be reallocated by every pod.

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def terminating_in_the_way(
-    cluster: "Cluster", state: "State", result: "FilterResult", n: int, nominated: "Nominees"
+    cluster: Cluster, state: State, result: FilterResult, n: int, nominated: Nominees
 ) -> list[int]:
     """Return the pods that are being deleted on node n if the pod of `result` fits once they are gone."""
     terminating = [j for j in state.pods_on(n) if state.terminating[j]]

@@ -48,7 +48,7 @@ class Diagnosis:
     blocked_by: tuple[str, ...] = ()
 
 
-def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
+def diagnose(cluster: Cluster, state: State, i: int) -> Diagnosis:
     """Return why pod i is not placed in `state`.
 
     Parameters
@@ -89,11 +89,11 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
 _StateVersion = tuple[int, int]
 
 
-def _version_of(state: "State") -> _StateVersion:
+def _version_of(state: State) -> _StateVersion:
     return state.version, state.nominations_version
 
 
-def _group_reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reason]:
+def _group_reasons(cluster: Cluster, state: State, group: Group) -> dict[int, Reason]:
     """Return why a group's members are not placed, computed once per state."""
     latest = _latest_group_reasons(cluster)
     version, reasons = latest.get(group.index, (None, {}))
@@ -103,7 +103,7 @@ def _group_reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int
     return reasons
 
 
-def _pdbs_after_evictions(cluster: "Cluster", state: "State") -> PdbTracker:
+def _pdbs_after_evictions(cluster: Cluster, state: State) -> PdbTracker:
     """Return the budgets after charging the pods that are gone; shared, and not to be charged further."""
     latest = _latest_pdb_tracker(cluster)
     if state.version not in latest:
@@ -116,7 +116,7 @@ def _pdbs_after_evictions(cluster: "Cluster", state: "State") -> PdbTracker:
     return latest[state.version]
 
 
-def _diagnose_with_cache_key(cluster: "Cluster", state: "State", i: int) -> "tuple[Hashable, Diagnosis]":
+def _diagnose_with_cache_key(cluster: Cluster, state: State, i: int) -> tuple[Hashable, Diagnosis]:
     """Diagnose pod i; also return the key shared by all pods with the same diagnosis."""
     framework = framework_for(cluster, i)
     result = framework.filter_all(state, i, nominated=True)
@@ -126,13 +126,13 @@ def _diagnose_with_cache_key(cluster: "Cluster", state: "State", i: int) -> "tup
     return cache_key, _diagnosis_of(framework, state, i, result, _pdbs_after_evictions(cluster, state))
 
 
-def diagnose_alone(framework: "Framework", state: "State", i: int, pdb_tracker: PdbTracker) -> Diagnosis:
+def diagnose_alone(framework: Framework, state: State, i: int, pdb_tracker: PdbTracker) -> Diagnosis:
     """Return why a pod of the active queue is not placed, whatever its group."""
     return _diagnosis_of(framework, state, i, framework.filter_all(state, i, nominated=True), pdb_tracker)
 
 
 def _diagnosis_of(
-    framework: "Framework", state: "State", i: int, result: "FilterResult", pdb_tracker: PdbTracker
+    framework: Framework, state: State, i: int, result: FilterResult, pdb_tracker: PdbTracker
 ) -> Diagnosis:
     """Turn pod i's filter results into its diagnosis, running preemption if no node passes."""
     cluster = framework.cluster
@@ -157,20 +157,20 @@ def _diagnosis_of(
 
 # Each `_latest_…` function returns one dictionary per cluster, which its callers fill.
 @cached(Dependency.STRUCTURE)
-def _latest_diagnoses(cluster: "Cluster") -> "dict[Hashable, tuple[_StateVersion, Diagnosis]]":
+def _latest_diagnoses(cluster: Cluster) -> dict[Hashable, tuple[_StateVersion, Diagnosis]]:
     return {}
 
 
 @cached(Dependency.STRUCTURE)
-def _latest_group_reasons(cluster: "Cluster") -> dict[int, tuple[_StateVersion, dict[int, Reason]]]:
+def _latest_group_reasons(cluster: Cluster) -> dict[int, tuple[_StateVersion, dict[int, Reason]]]:
     return {}
 
 
 @cached(Dependency.STRUCTURE)
-def _latest_pdb_tracker(cluster: "Cluster") -> dict[int, PdbTracker]:
+def _latest_pdb_tracker(cluster: Cluster) -> dict[int, PdbTracker]:
     return {}
 
 
 @cached(Dependency.STRUCTURE)
-def _bound_pods(cluster: "Cluster") -> Ints:
+def _bound_pods(cluster: Cluster) -> Ints:
     return np.array(cluster.bound, dtype=np.int64)

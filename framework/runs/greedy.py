@@ -80,7 +80,7 @@ class GreedyOutcome:
 
 
 def run_to_quiescence(
-    cluster: "Cluster", watch: ProgressListener = ignore_progress, *, until_failure_of: Collection[int] = ()
+    cluster: Cluster, watch: ProgressListener = ignore_progress, *, until_failure_of: Collection[int] = ()
 ) -> GreedyOutcome:
     """Run passes over the pending pods until one changes nothing; `watch` receives progress in pods.
 
@@ -98,7 +98,7 @@ def run_to_quiescence(
 class _GreedyRun:
     """The state of one greedy run across its passes."""
 
-    def __init__(self, cluster: "Cluster", watch: ProgressListener, watched: Collection[int]) -> None:
+    def __init__(self, cluster: Cluster, watch: ProgressListener, watched: Collection[int]) -> None:
         self._cluster = cluster
         self._listener = watch
         self._pdb_tracker = PdbTracker(cluster)

@@ -82,7 +82,7 @@ def _add_cleared_nominations(cluster: Cluster, document: dict[str, Any], cleared
 
 
 def _describe_and_apply_group(
-    cluster: Cluster, state: State, cycle: "GroupCycle", pdb_tracker: PdbTracker
+    cluster: Cluster, state: State, cycle: GroupCycle, pdb_tracker: PdbTracker
 ) -> list[dict[str, Any]]:
     """Describe and apply the cycles of a group's members, each with its group and placement."""
     documents: dict[int, dict[str, Any]] = {}
@@ -136,7 +136,7 @@ def _describe_cycle(cluster: Cluster, state: State, cycle: Cycle) -> dict[str, A
     return document
 
 
-def _rejections(cluster: Cluster, result: "FilterResult", within: Bools | None) -> dict[str, Any]:
+def _rejections(cluster: Cluster, result: FilterResult, within: Bools | None) -> dict[str, Any]:
     return {cluster.node_names[n]: _status(result.status(n)) for n in result.rejected(within)}
 
 

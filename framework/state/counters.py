@@ -43,8 +43,8 @@ class _Counter(NamedTuple):
     """The counts of one key; `bin_of_node` is None for a counter by node."""
 
     counts: Ints
-    weight_by_count_class: "Mapping[int, int]"
-    bin_of_node: "Sequence[int] | None"
+    weight_by_count_class: Mapping[int, int]
+    bin_of_node: Sequence[int] | None
     excludes_terminating: bool
 
 
@@ -72,7 +72,7 @@ class Counters:
         self,
         matcher: Matcher,
         bins: Bins | None,
-        node_of: "NDArray[np.int32]",
+        node_of: NDArray[np.int32],
         terminating: Bools | None,
     ) -> Ints:
         """Return a counter.
@@ -112,7 +112,7 @@ class Counters:
             self.keys_by_class[count_class] = (*self.keys_by_class.get(count_class, ()), key)
         return counts
 
-    def in_bin(self, matcher: Matcher, bins: Bins, number: int, node_of: "NDArray[np.int32]") -> int:
+    def in_bin(self, matcher: Matcher, bins: Bins, number: int, node_of: NDArray[np.int32]) -> int:
         """Return one bin's count, including terminating pods. A few pods are counted without a counter."""
         if matcher.parts:
             return sum(sign * self.in_bin(part, bins, number, node_of) for part, sign in matcher.parts)
@@ -121,7 +121,7 @@ class Counters:
         return self.get(matcher, bins, node_of, None).item(number)
 
     def sparse(
-        self, matcher: Matcher, bins: Bins, node_of: "NDArray[np.int32]", terminating: Bools | None
+        self, matcher: Matcher, bins: Bins, node_of: NDArray[np.int32], terminating: Bools | None
     ) -> dict[int, int] | None:
         """Return the nonzero counts by bin, without a counter; None unless the matcher has few pods."""
         if (pairs := self._members.if_few(matcher)) is None:
@@ -142,7 +142,7 @@ class Counters:
             self.keys_by_class[count_class] = tuple([k for k in self.keys_by_class[count_class] if k != key])
 
     def _count(
-        self, matcher: Matcher, bins: Bins | None, node_of: "NDArray[np.int32]", terminating: Bools | None
+        self, matcher: Matcher, bins: Bins | None, node_of: NDArray[np.int32], terminating: Bools | None
     ) -> Ints:
         counts: Ints = np.zeros(self._n_nodes if bins is None else bins.size + 1, dtype=np.int64)
         if (pairs := self._members.if_few(matcher)) is not None:
@@ -168,7 +168,7 @@ class Counters:
         """Register additional pods, which are not on any node yet."""
         self._members = members
 
-    def copy(self) -> "Counters":
+    def copy(self) -> Counters:
         """Return independent counters."""
         other = type(self)(self._members, self._n_nodes)
         if self._cells > _MAX_COPIED_CELLS or len(self._counters) > _MAX_COPIED_COUNTERS:

@@ -30,7 +30,7 @@ _NODES_PER_COMPILED_COLUMN: Final = 20
 _NOBODY: Final = NominatedUsage(np.zeros((0, 0), dtype=np.int64), np.zeros(0, dtype=np.int64))
 
 
-def free_on(state: "State", nodes: Ints | slice) -> NDArray[Any]:
+def free_on(state: State, nodes: Ints | slice) -> NDArray[Any]:
     """Return the free capacity of K nodes, regardless of nominations; int[R + 1, K]."""
     cluster = state.cluster
     slots = cluster.allowed_pods[nodes] - state.pod_count[nodes]
@@ -51,7 +51,7 @@ class FreeCapacity:
         self._table: NDArray[Any] = np.zeros((0, 0))
         self._pods_moment = self._nominations_moment = NEVER
 
-    def of(self, state: "State", i: int | None = None) -> NDArray[Any]:
+    def of(self, state: State, i: int | None = None) -> NDArray[Any]:
         """Return the capacity that is left beside pod i's competitors; int[R + 1, N], shared.
 
         It is valid until the next call.
@@ -72,7 +72,7 @@ class FreeCapacity:
             self._update(state, i, nodes)
         return self._table
 
-    def _computed(self, state: "State", i: int | None) -> NDArray[Any]:
+    def _computed(self, state: State, i: int | None) -> NDArray[Any]:
         free = free_on(state, slice(None))
         if i is not None and state.nominated:
             competitors = state.nominations.competing_usage(i)
@@ -82,7 +82,7 @@ class FreeCapacity:
             free += self._freed
         return free
 
-    def _update(self, state: "State", i: int | None, nodes: list[int]) -> None:
+    def _update(self, state: State, i: int | None, nodes: list[int]) -> None:
         """Compute the columns of some nodes."""
         cluster, loops = state.cluster, loops_for(state.cluster)
         competitors = state.nominations.competing_usage(i) if i is not None and state.nominated else _NOBODY

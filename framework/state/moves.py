@@ -6,7 +6,7 @@ a plan that relocates running pods, such as a drain. An eviction takes two steps
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, ClassVar, TypeAlias
+from typing import TYPE_CHECKING, ClassVar
 
 from ...models.lazy_dataclass import dataclass
 
@@ -60,7 +60,7 @@ class Deallocate:
 
 
 # Dataclasses and not named tuples: `Mark(3)` and `Leave(3)` differ.
-Move: TypeAlias = Bind | Mark | Leave | Deallocate
+type Move = Bind | Mark | Leave | Deallocate
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +78,7 @@ class Uncordon:
 
 
 # The steps of moving running pods; in a plan of moves, pods terminate and leave without a preemptor.
-Change: TypeAlias = Bind | Mark | Leave | Cordon | Uncordon
+type Change = Bind | Mark | Leave | Cordon | Uncordon
 
 
 def bound_nodes(moves: Iterable[Move]) -> dict[int, int]:

@@ -42,10 +42,10 @@ class NominatedUsage:
         How many pods they are.
     """
 
-    usage: "NDArray[Any]"
+    usage: NDArray[Any]
     count: Ints
 
-    def change(self, n: int, usage: "NDArray[Any]", by: int) -> None:
+    def change(self, n: int, usage: NDArray[Any], by: int) -> None:
         """Add (by 1) or subtract (by -1) a pod with this usage (int[R]) on node n."""
         self.usage[:, n] += by * usage
         self.count[n] += by
@@ -85,7 +85,7 @@ class Nominations:
         "node_of",
     )  # fmt: skip
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._pods = cluster.pods
         self._usage = cluster.usage
         self._n_nodes = cluster.n_nodes
@@ -186,7 +186,7 @@ class Nominations:
     def _priority(self, j: int) -> int:
         return 0 if j in self.in_flight else self._pods[j].priority
 
-    def _usage_of(self, j: int) -> "NDArray[Any]":
+    def _usage_of(self, j: int) -> NDArray[Any]:
         usage: NDArray[Any] = self._usage[j]
         return np.zeros_like(usage) if j in self.in_flight else usage
 
@@ -206,7 +206,7 @@ class Nominations:
             if self._priority(i) >= min_priority:
                 total.change(n, self._usage_of(i), by)
 
-    def copy(self) -> "Nominations":
+    def copy(self) -> Nominations:
         """Return an independent copy."""
         other = object.__new__(type(self))
         other._pods = self._pods
@@ -224,6 +224,6 @@ class Nominations:
 
 
 @cached(Dependency.PODS, any_queue=True)
-def pod_priorities(cluster: "Cluster") -> Ints:
+def pod_priorities(cluster: Cluster) -> Ints:
     """Return the priority of each pod; int64[P], shared."""
     return np.array([info.priority for info in cluster.pods], dtype=np.int64)

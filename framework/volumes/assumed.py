@@ -85,7 +85,7 @@ class AssumedBindings:
         "volume_by_claim",
     )
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._free_volumes: dict[VolumeRequirements, FreeVolumes] = {}
         self.volume_by_claim: dict[str, int] = {}
@@ -119,7 +119,7 @@ class AssumedBindings:
         for free in self._free_volumes.values():
             free.restore(v)
 
-    def copy(self, cluster: "Cluster | None" = None) -> "AssumedBindings":
+    def copy(self, cluster: Cluster | None = None) -> AssumedBindings:
         """Return an independent copy, optionally for another cluster with the same volumes."""
         other = type(self)(cluster or self._cluster)
         other.volume_by_claim = dict(self.volume_by_claim)

@@ -77,7 +77,7 @@ class BindingRequest:
 class Binder:
     """Finds volume bindings in one cluster."""
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._claims = claims_of(cluster)
         self._nothing_assumed = AssumedBindings(cluster)
@@ -239,6 +239,6 @@ class Binder:
 
 
 @cached(Dependency.STRUCTURE)
-def binder_of(cluster: "Cluster") -> Binder:
+def binder_of(cluster: Cluster) -> Binder:
     """Return the binder of a cluster."""
     return Binder(cluster)

@@ -32,7 +32,7 @@ class Disk(NamedTuple):
     monitors: frozenset[str]
     shareable: bool
 
-    def conflicts(self, other: "Disk") -> bool:
+    def conflicts(self, other: Disk) -> bool:
         """Whether the two disks cannot be on one node."""
         return (
             self.kind == other.kind

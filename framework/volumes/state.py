@@ -45,7 +45,7 @@ class VolumeState:
         "users",
     )
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self.users: dict[str, int] = {}
         self.disks: dict[int, int] = {}
@@ -59,7 +59,7 @@ class VolumeState:
         self._bindings_of: dict[int, Bindings] = {}
 
     @classmethod
-    def of(cls, cluster: "Cluster") -> "VolumeState | None":
+    def of(cls, cluster: Cluster) -> VolumeState | None:
         """Return the state before any pod is placed; None if no pod has a relevant volume."""
         return cls(cluster) if uses_of(cluster).pods else None
 
@@ -116,7 +116,7 @@ class VolumeState:
         )
         return taken_volumes, shared_bound, shared_provisioned
 
-    def copy(self) -> "VolumeState":
+    def copy(self) -> VolumeState:
         """Return an independent copy."""
         other = type(self)(self._cluster)
         other.users = dict(self.users)
@@ -128,7 +128,7 @@ class VolumeState:
         other._bindings_of = dict(self._bindings_of)  # noqa: SLF001 (another of this class)
         return other
 
-    def extended(self, cluster: "Cluster") -> "VolumeState":
+    def extended(self, cluster: Cluster) -> VolumeState:
         """Return a copy for a cluster with the same pods and with more nodes appended."""
         other = self.copy()
         other._cluster = cluster  # noqa: SLF001 (another of this class)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-def utilizations(cluster: "Cluster", request: BindingRequest, n: int) -> list[int]:
+def utilizations(cluster: Cluster, request: BindingRequest, n: int) -> list[int]:
     """Return, for each storage class, the percentage of node n's storage that a pod's claims request.
 
     If any claim binds an existing volume, only such claims count, against the size of their volumes.

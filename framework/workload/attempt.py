@@ -28,13 +28,13 @@ if TYPE_CHECKING:
 
 def place_members(
     variant: WorkloadCycleVariant,
-    state: "State",
+    state: State,
     info: PodGroupInfo,
     placement: Placement,
-    pdb_tracker: "PdbTracker",
+    pdb_tracker: PdbTracker,
     *,
     post_filter: bool = True,
-    ranking: "VictimRanking | None" = None,
+    ranking: VictimRanking | None = None,
 ) -> Iterator[Cycle]:
     """Try the members one after another, and assume those that find a node in the placement.
 
@@ -79,13 +79,13 @@ def place_members(
 
 def try_placement(
     variant: WorkloadCycleVariant,
-    state: "State",
+    state: State,
     info: PodGroupInfo,
     placement: Placement,
-    pdb_tracker: "PdbTracker",
+    pdb_tracker: PdbTracker,
     *,
     post_filter: bool = True,
-    ranking: "VictimRanking | None" = None,
+    ranking: VictimRanking | None = None,
 ) -> PlacementAttempt:
     """Try a group in a placement. Its members are taken back, but lost nominations are not restored."""
     with assume_on_plugins(variant, state, info, placement) as rejection:
@@ -107,7 +107,7 @@ def try_placement(
 
 
 def replay_members(
-    variant: WorkloadCycleVariant, trial: "State", attempt: PlacementAttempt, pdb_tracker: "PdbTracker"
+    variant: WorkloadCycleVariant, trial: State, attempt: PlacementAttempt, pdb_tracker: PdbTracker
 ) -> Iterator[tuple[Cycle, str]]:
     """Repeat a PodGroup's attempt in `trial`; yield each member's cycle, with all details, and its message.
 
@@ -127,7 +127,7 @@ def replay_members(
 
 @contextmanager
 def assume_on_plugins(
-    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placement: Placement
+    variant: WorkloadCycleVariant, state: State, info: PodGroupInfo, placement: Placement
 ) -> Iterator[str]:
     """Assume a placement for a block, and always revert it. Yield why it is rejected, if it is."""
 

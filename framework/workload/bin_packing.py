@@ -27,7 +27,7 @@ class PlacementBinPacking(PlacementScorer):
     name: ClassVar[str] = names.PLACEMENT_BIN_PACKING
 
     def score_placement(
-        self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
+        self, state: State, info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> float:
         """Return the placement's mean utilisation in percent."""
         cluster, nodes = self.cluster, placement.nodes
@@ -42,6 +42,6 @@ class PlacementBinPacking(PlacementScorer):
             shares.append(100 * min(1.0, requested / allocatable) if allocatable > 0 else 0.0)
         return sum(shares) / len(shares) if shares else 0.0
 
-    def highest_score(self, state: "State", info: PodGroupInfo, placement: Placement) -> float:
+    def highest_score(self, state: State, info: PodGroupInfo, placement: Placement) -> float:
         """Return the score with all members placed, which does not depend on their nodes."""
         return self.score_placement(state, info, placement, dict.fromkeys(info.pods, -1))

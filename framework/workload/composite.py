@@ -52,19 +52,19 @@ class TreeWalk:
 
     variant: WorkloadCycleVariant
     root: PodGroupInfo
-    pdb_tracker: "PdbTracker"
+    pdb_tracker: PdbTracker
     evicted: Collection[int] = ()
-    real_state: "State | None" = None
-    ranking: "VictimRanking | None" = None
+    real_state: State | None = None
+    ranking: VictimRanking | None = None
 
-    def run(self, state: "State") -> PlacementAttempt:
+    def run(self, state: State) -> PlacementAttempt:
         """Try the root in the whole cluster."""
         if isinstance(self.root.group, Composite):
             return self._subtree(state, self.root.group, whole_cluster(self.variant.cluster))
         attempt = self._best(state, self.root, whole_cluster(self.variant.cluster), self.real_state or state)
         return replace(attempt, hopeless=attempt.placement is NOWHERE)
 
-    def _subtree(self, state: "State", group: Group, within: Placement) -> PlacementAttempt:
+    def _subtree(self, state: State, group: Group, within: Placement) -> PlacementAttempt:
         """Try a group of a tree within the placement in which its parent is being tried."""
         info = current_group_info(self.variant.cluster, state, group, self.evicted)
         needed = self.variant.needed(info)
@@ -79,7 +79,7 @@ class TreeWalk:
         return replace(attempt, hopeless=len(info.scheduled) + len(info.pods) < needed)
 
     def _best(
-        self, state: "State", info: PodGroupInfo, within: Placement, generating: "State"
+        self, state: State, info: PodGroupInfo, within: Placement, generating: State
     ) -> PlacementAttempt:
         """Return a group's outcome in its best placement, or in the first one if none is feasible.
 
@@ -110,7 +110,7 @@ class TreeWalk:
         return first if first.error else replace(first, rejection_reason=reason)
 
     def _in_nominated_placement(
-        self, state: "State", info: PodGroupInfo, placements: Sequence[Placement], nominated: list[int]
+        self, state: State, info: PodGroupInfo, placements: Sequence[Placement], nominated: list[int]
     ) -> PlacementAttempt | None:
         """Return the attempt in the only placement with nominated nodes, if the variant settles for it."""
         if not self.variant.takes_nominated_placement or isinstance(self.root.group, Composite):
@@ -127,7 +127,7 @@ class TreeWalk:
 
     def _promising_attempts(
         self,
-        state: "State",
+        state: State,
         info: PodGroupInfo,
         placements: Sequence[Placement],
         counted: Sequence[PlacementAttempt | None],
@@ -164,7 +164,7 @@ class TreeWalk:
                 best = max(best, (variant.rank(state, info, attempt), -k))
         return attempts
 
-    def _try(self, state: "State", info: PodGroupInfo, placement: Placement) -> PlacementAttempt:
+    def _try(self, state: State, info: PodGroupInfo, placement: Placement) -> PlacementAttempt:
         scratch = state.copy()
         if not isinstance(info.group, Composite):
             return try_placement(
@@ -176,7 +176,7 @@ class TreeWalk:
             return self._try_children(scratch, info.group, info, placement)
 
     def _try_children(
-        self, scratch: "State", item: Composite, info: PodGroupInfo, placement: Placement
+        self, scratch: State, item: Composite, info: PodGroupInfo, placement: Placement
     ) -> PlacementAttempt:
         """Try the children of a node in order, each on top of the earlier children's placements."""
         children: list[PlacementAttempt] = []
@@ -202,7 +202,7 @@ class TreeWalk:
         )
 
 
-def assume_accepted(variant: WorkloadCycleVariant, trial: "State", attempt: PlacementAttempt) -> None:
+def assume_accepted(variant: WorkloadCycleVariant, trial: State, attempt: PlacementAttempt) -> None:
     """Place the members of a subtree if it is feasible."""
     for cycle in attempt.cycles if attempt.feasible else ():
         if cycle.outcome == "bound":

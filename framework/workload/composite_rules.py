@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def final_nodes(
-    cluster: "Cluster", group: Group, placed: Mapping[int, int], evicted: Collection[int]
+    cluster: Cluster, group: Group, placed: Mapping[int, int], evicted: Collection[int]
 ) -> dict[int, int]:
     """Return the members that are on a node in the end, with their nodes.
 
@@ -71,7 +71,7 @@ def gaining_groups_have_quorum(group: Group, node_of: Mapping[int, int], new: Co
 
 
 def faults_of_composite(
-    cluster: "Cluster", composite: Composite, placed: Mapping[int, int], evicted: Collection[int]
+    cluster: Cluster, composite: Composite, placed: Mapping[int, int], evicted: Collection[int]
 ) -> Iterator[str]:
     """Report the rules that a CompositePodGroup with a new member breaks; parameters as for `final_nodes`."""
     node_of = final_nodes(cluster, composite, placed, evicted)
@@ -81,7 +81,7 @@ def faults_of_composite(
     yield from faults_of_domains(cluster, composite, node_of)
 
 
-def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, int]) -> Iterator[str]:
+def faults_of_domains(cluster: Cluster, group: Group, node_of: Mapping[int, int]) -> Iterator[str]:
     """Report each required key for which a group's members are not in one domain."""
     for key in group.topology_keys:
         ids = cluster.group_domains(key).ids
@@ -96,7 +96,7 @@ def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, in
             yield f"{title(group)} is in more than one domain of {key}: {', '.join(occupied)}"
 
 
-def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
+def joint_domains(cluster: Cluster, *groups: Group) -> Ints:
     """Number the domains of all the groups' topology keys together; `NO_DOMAIN` for a node that lacks one."""
     joint_ids = np.zeros(cluster.n_nodes, dtype=np.int64)
     keys = [key for group in groups for key in group.topology_keys]
@@ -111,7 +111,7 @@ def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
     return joint_ids
 
 
-def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:
+def nodes_in_domains(cluster: Cluster, state: State, group: Group) -> Bools:
     """Return the nodes in the members' current domains, for every required key; bool[N]."""
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     for key in group.topology_keys:
@@ -122,7 +122,7 @@ def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:
     return mask
 
 
-def nodes_allowed_by_ancestors(cluster: "Cluster", state: "State", group: Group) -> Bools:
+def nodes_allowed_by_ancestors(cluster: Cluster, state: State, group: Group) -> Bools:
     """Return the nodes on which one more member can join a PodGroup under its ancestors' rules; bool[N].
 
     The group itself is assumed to have its quorum with that member. No node qualifies if a group above it

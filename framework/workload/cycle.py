@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def schedule_group(
-    cluster: "Cluster", state: "State", group: Group, pdb_tracker: "PdbTracker", evicted: Collection[int] = ()
+    cluster: Cluster, state: State, group: Group, pdb_tracker: PdbTracker, evicted: Collection[int] = ()
 ) -> GroupCycle | None:
     """Try to place a group or a tree; changes nothing.
 

@@ -34,7 +34,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
     name: ClassVar[str] = names.DRA_TEST
 
     def generate_placements(
-        self, state: "State", info: PodGroupInfo, parents: Sequence[Placement]
+        self, state: State, info: PodGroupInfo, parents: Sequence[Placement]
     ) -> Sequence[Placement] | Status:
         """Divide the parents by devices; they stay whole if there is nothing to allocate."""
         index = device_index(self.cluster)
@@ -50,7 +50,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
         return placements or Status(Code.UNSCHEDULABLE, self.name, ("cannot allocate all claims",))
 
     def _divide(
-        self, state: "State", index: DeviceIndex, parent: Placement, keys: Sequence[str]
+        self, state: State, index: DeviceIndex, parent: Placement, keys: Sequence[str]
     ) -> list[Placement]:
         """Return a placement for each set of devices, in the order of the nodes that give it first."""
         assert state.claims is not None
@@ -80,13 +80,13 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
                 placements.append(Placement(name, nodes, dict(zip(keys, allocations, strict=True))))
         return placements
 
-    def assume_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:
+    def assume_placement(self, state: State, info: PodGroupInfo, placement: Placement) -> Status:
         """Allocate the placement's claims."""
         for key, allocation in placement.allocations.items():
             state.allocate(key, allocation)
         return SUCCESS
 
-    def revert_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:
+    def revert_placement(self, state: State, info: PodGroupInfo, placement: Placement) -> Status:
         """Deallocate the placement's claims."""
         for key in placement.allocations:
             state.deallocate(key)

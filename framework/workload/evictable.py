@@ -5,7 +5,7 @@ other in the queue, and do not change the pods below them.
 """
 
 from collections.abc import Callable, Hashable, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ..definitions.arrays import Ints
     from ..index.cluster import Cluster
     from ..state.state import State
-
-T = TypeVar("T")
 
 
 class Evictable:
@@ -41,7 +39,7 @@ class Evictable:
     """
 
     def __init__(
-        self, state: "State", lower: Sequence[VictimUnit], priority: int, pdb_tracker: "PdbTracker"
+        self, state: State, lower: Sequence[VictimUnit], priority: int, pdb_tracker: PdbTracker
     ) -> None:
         pods = [j for unit in lower for j in unit.pods]
         self.lower_priority_pods: Ints = np.array(pods, dtype=np.int64)
@@ -51,8 +49,8 @@ class Evictable:
         self.positions: Ints = np.repeat(np.arange(len(self.units)), [len(unit.pods) for unit in self.units])
 
 
-def shared_by_preemptors(
-    make: Callable[["State", int, "PdbTracker"], T], state: "State", priority: int, pdb_tracker: "PdbTracker"
+def shared_by_preemptors[T](
+    make: Callable[[State, int, PdbTracker], T], state: State, priority: int, pdb_tracker: PdbTracker
 ) -> T:
     """Return `make` of the other arguments; the previous result, if the potential victims are the same."""
     cluster = state.cluster
@@ -72,12 +70,12 @@ def shared_by_preemptors(
 
 
 @cached(Dependency.STRUCTURE | Dependency.START_TIMES)
-def _latest(cluster: "Cluster") -> dict[Hashable, Any]:
+def _latest(cluster: Cluster) -> dict[Hashable, Any]:
     return {}
 
 
 @cached(Dependency.STRUCTURE)
-def _members_of_whole_groups(cluster: "Cluster") -> "Ints":
+def _members_of_whole_groups(cluster: Cluster) -> Ints:
     """Return the pods that some release evicts with their group; their own priority may be any."""
     whole = (group for group in groups(cluster) if eviction_unit_of(cluster, group))
     return np.array([j for group in whole for j in group.members], dtype=np.int64)

@@ -26,7 +26,7 @@ class PlacementPlugin(ABC):
 
     name: ClassVar[str]
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
 
 
@@ -35,7 +35,7 @@ class PlacementGenerator(PlacementPlugin):
 
     @abstractmethod
     def generate_placements(
-        self, state: "State", info: PodGroupInfo, parents: Sequence[Placement]
+        self, state: State, info: PodGroupInfo, parents: Sequence[Placement]
     ) -> Sequence[Placement] | Status:
         """Divide the parents, in order; a `Status` if the group has no placement."""
 
@@ -44,11 +44,11 @@ class PlacementState(PlacementPlugin):
     """Assumes and reverts a placement in the cluster state."""
 
     @abstractmethod
-    def assume_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status | None:
+    def assume_placement(self, state: State, info: PodGroupInfo, placement: Placement) -> Status | None:
         """Change the state; a failure changes nothing and rules out the placement. None is success."""
 
     @abstractmethod
-    def revert_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status | None:
+    def revert_placement(self, state: State, info: PodGroupInfo, placement: Placement) -> Status | None:
         """Undo the changes of `assume_placement`."""
 
 
@@ -59,11 +59,11 @@ class PlacementScorer(PlacementPlugin):
 
     @abstractmethod
     def score_placement(
-        self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
+        self, state: State, info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> float:
         """Score one placement, higher being better. `state` does not contain the new members yet."""
 
-    def highest_score(self, state: "State", info: PodGroupInfo, placement: Placement) -> float:
+    def highest_score(self, state: State, info: PodGroupInfo, placement: Placement) -> float:
         """Return a score that no assignment in a placement can beat, before normalisation."""
         return inf
 

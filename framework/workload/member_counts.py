@@ -48,8 +48,8 @@ class MemberCounts:
 
     @classmethod
     def of(
-        cls, variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, kinds: Sequence[Kind]
-    ) -> "MemberCounts | None":
+        cls, variant: WorkloadCycleVariant, state: State, info: PodGroupInfo, kinds: Sequence[Kind]
+    ) -> MemberCounts | None:
         """Count in a state; None if a filter does not allow that."""
         by_node = []
         shares_devices = sum(kind.has_claims for kind in kinds) > 1
@@ -117,7 +117,7 @@ class MemberCounts:
 
 
 def counted_attempts(
-    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placements: Sequence[Placement]
+    variant: WorkloadCycleVariant, state: State, info: PodGroupInfo, placements: Sequence[Placement]
 ) -> Sequence[PlacementAttempt | None]:
     """Return a stand-in for `try_placement` in each placement; None where the members must be placed.
 
@@ -131,7 +131,7 @@ def counted_attempts(
 
 
 def surely_fit(
-    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, kinds: Sequence[Kind]
+    variant: WorkloadCycleVariant, state: State, info: PodGroupInfo, kinds: Sequence[Kind]
 ) -> bool:
     """Whether the lower bound shows that enough members fit in the cluster, also if more pods leave."""
     counts = MemberCounts.of(variant, state, info, kinds)
@@ -145,7 +145,7 @@ def surely_fit(
     )
 
 
-def _allocator_may_fail(state: "State", i: int, limit: int) -> bool:
+def _allocator_may_fail(state: State, i: int, limit: int) -> bool:
     """Whether allocating pod i's claims up to `limit` times may end in an error, even on a full node."""
     framework = framework_for(state.cluster, i)
     for plugin, data in framework.pre_filter(state, i).active_filters:
@@ -158,7 +158,7 @@ def _allocator_may_fail(state: "State", i: int, limit: int) -> bool:
     return False
 
 
-def _capacities(state: "State", kind: Kind, limit: int, *, shares_devices: bool) -> Ints | None:
+def _capacities(state: State, kind: Kind, limit: int, *, shares_devices: bool) -> Ints | None:
     """Return a kind's capacity on each node, up to a limit; None if the filters cannot be counted."""
     cluster, i = state.cluster, kind.pods[0]
     framework = framework_for(cluster, i)

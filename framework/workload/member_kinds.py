@@ -41,7 +41,7 @@ class Kind(NamedTuple):
     has_claims: bool
 
 
-def kinds_of(variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo) -> list[Kind] | None:
+def kinds_of(variant: WorkloadCycleVariant, state: State, info: PodGroupInfo) -> list[Kind] | None:
     """Return the kinds of the members that are to be placed; None if they must be tried one by one."""
     cluster = variant.cluster
     if variant.states or not _claims_are_free(cluster, state, info):
@@ -77,7 +77,7 @@ def kinds_of(variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo) 
     return list(by_key.values()) if can_count else None
 
 
-def is_excluded_by(cluster: "Cluster", i: int, j: int) -> bool:
+def is_excluded_by(cluster: Cluster, i: int, j: int) -> bool:
     """Whether a host port or an anti-affinity keeps pod i away from pod j, once that is on a node."""
     ports = cluster.pods[i].ports
     if ports and conflict(ports, cluster.pods[j].ports) and cluster.profile(i).filters(names.NODE_PORTS):
@@ -85,7 +85,7 @@ def is_excluded_by(cluster: "Cluster", i: int, j: int) -> bool:
     return bool(_repelling_keys(cluster, i, j))
 
 
-def _repelling_keys(cluster: "Cluster", i: int, j: int) -> list[str]:
+def _repelling_keys(cluster: Cluster, i: int, j: int) -> list[str]:
     """Return the topology keys of the anti-affinity terms, of either pod, that keep pod i away from pod j."""
     incoming, existing = cluster.pods[i], cluster.pods[j]
     own, others = incoming.terms.required_anti_affinity, existing.terms.required_anti_affinity
@@ -98,7 +98,7 @@ def _repelling_keys(cluster: "Cluster", i: int, j: int) -> list[str]:
     return [term.topology_key for term in terms]
 
 
-def cannot_end_in_error(variant: WorkloadCycleVariant, trial: "State", i: int) -> bool:
+def cannot_end_in_error(variant: WorkloadCycleVariant, trial: State, i: int) -> bool:
     """Whether no cycle of pod i can end in an error in any state, apart from devices and users' filters.
 
     The other sources of errors are a preferred node affinity that does not parse, a plugin whose PreFilter or
@@ -115,7 +115,7 @@ def cannot_end_in_error(variant: WorkloadCycleVariant, trial: "State", i: int) -
     )
 
 
-def _custom_filters_key(state: "State", i: int) -> bytes | None:
+def _custom_filters_key(state: State, i: int) -> bytes | None:
     """Return a key for the verdicts of users' filters on pod i; None if they may depend on other pods."""
     framework = framework_for(state.cluster, i)
     for plugin in framework.custom_filters:
@@ -127,7 +127,7 @@ def _custom_filters_key(state: "State", i: int) -> bytes | None:
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls)
-def _equivalence_key(cluster: "Cluster", i: int) -> tuple[Hashable, tuple[int, ...]] | None:
+def _equivalence_key(cluster: Cluster, i: int) -> tuple[Hashable, tuple[int, ...]] | None:
     """Return keys for a member's spec and claims; None if it interacts with others beyond its node."""
     pod_info = cluster.pods[i]
     index = device_index(cluster)
@@ -149,7 +149,7 @@ def _equivalence_key(cluster: "Cluster", i: int) -> tuple[Hashable, tuple[int, .
     return (signature(pod_info, volumes=(), claims=()), pod_info.ports, pod_info.terms), specs
 
 
-def _claims_are_free(cluster: "Cluster", state: "State", info: PodGroupInfo) -> bool:
+def _claims_are_free(cluster: Cluster, state: State, info: PodGroupInfo) -> bool:
     """Whether every member has only unshared, unallocated claims."""
     index = device_index(cluster)
     if index is None or state.claims is None:

@@ -88,7 +88,7 @@ class GroupCycle(ABC):
         """Return the victims, most important first, each with the member that preempts it."""
 
     @abstractmethod
-    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[MemberOutcome]:
+    def members(self, state: State, pdb_tracker: PdbTracker) -> Iterator[MemberOutcome]:
         """Yield the outcome for each pod, in the order in which they were tried.
 
         A member's reasons can be read only until the next is yielded. `state` is the state in which the cycle
@@ -135,10 +135,10 @@ class GroupCycle(ABC):
         """Return the members' final cycles: each is bound, nominated or unchanged."""
 
     @abstractmethod
-    def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
+    def document(self, state: State, pdb_tracker: PdbTracker) -> dict[str, Any] | None:
         """Return the group's trace entry; None if the group had no cycle."""
 
-    def apply_to(self, state: "State", pdb_tracker: "PdbTracker") -> Mapping[int, Sequence[int]]:
+    def apply_to(self, state: State, pdb_tracker: PdbTracker) -> Mapping[int, Sequence[int]]:
         """Apply the outcome; return the pods that lost a nomination, by the member that displaced them."""
         return {member_cycle.pod: apply(state, member_cycle, pdb_tracker) for member_cycle in self.outcomes()}
 

@@ -77,7 +77,7 @@ NOWHERE: Final = Placement("", np.zeros(0, dtype=np.bool_))
 """The placement of a group for which none was generated."""
 
 
-def whole_cluster(cluster: "Cluster") -> Placement:
+def whole_cluster(cluster: Cluster) -> Placement:
     """Return the placement of all nodes."""
     return Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
 
@@ -108,7 +108,7 @@ class PlacementAttempt:
     rejection_reason: str = ""
     error: bool = False
     hopeless: bool = False
-    children: tuple["PlacementAttempt", ...] = ()
+    children: tuple[PlacementAttempt, ...] = ()
 
     @property
     def assignment(self) -> dict[int, int]:
@@ -129,7 +129,7 @@ class PlacementAttempt:
 
 
 def current_group_info(
-    cluster: "Cluster", state: "State", group: Group, evicted: Collection[int] = ()
+    cluster: Cluster, state: State, group: Group, evicted: Collection[int] = ()
 ) -> PodGroupInfo:
     """Return a group's current state: unplaced queued members, except `evicted`, are to be placed."""
     pods = tuple(i for i in group.pending if state.node_of[i] < 0 and i not in evicted)

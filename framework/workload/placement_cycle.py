@@ -60,12 +60,12 @@ class PlacedCycle(GroupCycle):
             for i, victims in self.preemption.victims_of.items():
                 yield from ((j, i) for j in victims)
 
-    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[MemberOutcome]:
+    def members(self, state: State, pdb_tracker: PdbTracker) -> Iterator[MemberOutcome]:
         """Yield the outcome for each pod, in the order in which they were tried."""
         return self._members_of(self.attempt, state.copy(), pdb_tracker, ancestor_reason="")
 
     def _members_of(
-        self, attempt: PlacementAttempt, trial: "State", pdb_tracker: "PdbTracker", ancestor_reason: str
+        self, attempt: PlacementAttempt, trial: State, pdb_tracker: PdbTracker, ancestor_reason: str
     ) -> Iterator[MemberOutcome]:
         """Replay a subtree in `trial`, and yield its members: those that were tried, then the others."""
         group, placement = attempt.info.group, attempt.placement.name
@@ -101,7 +101,7 @@ class PlacedCycle(GroupCycle):
             return [nominated_member(preemption, Cycle(i)) for i in preemption.assignment]
         return [Cycle(i) for i in self.info.pods]
 
-    def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
+    def document(self, state: State, pdb_tracker: PdbTracker) -> dict[str, Any] | None:
         """Return the cycle as a JSON object, with the one placement in `attempt` and a tree's groups.
 
         Return None if the cycle ended at once with an error in the group itself, such as members that differ
@@ -137,9 +137,9 @@ class PlacedCycle(GroupCycle):
 
 def place_group(
     variant: WorkloadCycleVariant,
-    state: "State",
+    state: State,
     info: PodGroupInfo,
-    pdb_tracker: "PdbTracker",
+    pdb_tracker: PdbTracker,
     evicted: Collection[int] = (),
 ) -> PlacedCycle:
     """Try to place a group or a tree; changes nothing.
@@ -176,9 +176,9 @@ def place_group(
 
 def preempt_for_group(
     variant: WorkloadCycleVariant,
-    state: "State",
+    state: State,
     info: PodGroupInfo,
-    pdb_tracker: "PdbTracker",
+    pdb_tracker: PdbTracker,
     evicted: Collection[int] = (),
 ) -> GroupPreemption | str:
     """Find victims in the placement that is best once all possible victims are gone, or return why not."""
@@ -188,7 +188,7 @@ def preempt_for_group(
         names.DEFAULT_PREEMPTION, RESERVE
     )
 
-    def place(emptied: "State") -> Assignment:
+    def place(emptied: State) -> Assignment:
         ranking = VictimRanking(state, emptied, pdb_tracker) if is_ranked else None
         attempt = TreeWalk(variant, info, pdb_tracker, evicted, state, ranking).run(emptied)
         return attempt.assignment if attempt.feasible else {}

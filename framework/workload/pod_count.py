@@ -31,18 +31,18 @@ class PlacementPodCountScorer(PlacementScorer):
     name: ClassVar[str] = names.PLACEMENT_POD_COUNT_SCORER
 
     def score_placement(
-        self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
+        self, state: State, info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> float:
         """Count the pods that fit, now and later."""
         return float(pods_fitting(self.cluster, state, info, placement, assignment))
 
-    def highest_score(self, state: "State", info: PodGroupInfo, placement: Placement) -> float:
+    def highest_score(self, state: State, info: PodGroupInfo, placement: Placement) -> float:
         """Count the pods that fit before any member is placed."""
         return float(max_fitting(self.cluster, state, info, placement))
 
 
 def pods_fitting(
-    cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
+    cluster: Cluster, state: State, info: PodGroupInfo, placement: Placement, assignment: Assignment
 ) -> int:
     """Count the assigned pods and those that the placement's nodes could take besides them.
 
@@ -61,7 +61,7 @@ def pods_fitting(
     return len(assignment) + int(copies_fitting(state, demand, nodes, assigned).sum())
 
 
-def _sample_pod(cluster: "Cluster", info: PodGroupInfo) -> int:
+def _sample_pod(cluster: Cluster, info: PodGroupInfo) -> int:
     """Return a pod of the largest pod set, also if an extension keeps replicas in separate classes."""
     if not cluster.unmerged_by:
         return max(info.pod_sets, key=len)[0]
@@ -70,7 +70,7 @@ def _sample_pod(cluster: "Cluster", info: PodGroupInfo) -> int:
 
 
 def copies_fitting(
-    state: "State", demand: Sequence[int], nodes: Ints | slice, reserved: NominatedUsage | None = None
+    state: State, demand: Sequence[int], nodes: Ints | slice, reserved: NominatedUsage | None = None
 ) -> Ints:
     """Return how many pods with a demand fit on each of some nodes, beside the `reserved` capacity."""
     n_fitting = state.cluster.allowed_pods[nodes] - state.pod_count[nodes]
@@ -84,7 +84,7 @@ def copies_fitting(
     return np.asarray(np.maximum(n_fitting, 0), dtype=np.int64)
 
 
-def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement) -> int:
+def max_fitting(cluster: Cluster, state: State, info: PodGroupInfo, placement: Placement) -> int:
     """Return an upper bound on `pods_fitting` for any assignment.
 
     `pods_fitting` counts free capacity in copies of a sample pod, from the group's largest pod set. Assigning

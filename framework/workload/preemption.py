@@ -88,10 +88,10 @@ class GuardedMessage(str):
 
 def find_victims(
     variant: WorkloadCycleVariant,
-    state: "State",
+    state: State,
     info: PodGroupInfo,
-    pdb_tracker: "PdbTracker",
-    place: Callable[["State"], Assignment],
+    pdb_tracker: PdbTracker,
+    place: Callable[[State], Assignment],
 ) -> GroupPreemption | str:
     """Search for victims; return upstream's message if preemption cannot help.
 
@@ -154,7 +154,7 @@ def find_victims(
 
 
 def _potential_victims(
-    state: "State", priority: int, pdb_tracker: "PdbTracker"
+    state: State, priority: int, pdb_tracker: PdbTracker
 ) -> tuple[Evictable, frozenset[int], frozenset[int]]:
     """Return the units below a priority, their pods that violate a budget, and those units' positions."""
     cluster = state.cluster
@@ -166,7 +166,7 @@ def _potential_victims(
     return lower, violating_pods, frozenset(positions.tolist())
 
 
-def _pods_that_matter(state: "State", info: PodGroupInfo, assignment: Assignment) -> "Bools | None":
+def _pods_that_matter(state: State, info: PodGroupInfo, assignment: Assignment) -> Bools | None:
     """Return the pods that can keep the members from their nodes (bool[P]); None if any may.
 
     They are on these nodes, or a filter that reads other nodes counts them. A dry run frees no device, so
@@ -188,7 +188,7 @@ def _pods_that_matter(state: "State", info: PodGroupInfo, assignment: Assignment
     return matters
 
 
-def why_evictions_are_ruled_out(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
+def why_evictions_are_ruled_out(cluster: Cluster, state: State, info: PodGroupInfo) -> str:
     """Return why a queueing system or the eviction limit keeps a group from preempting; empty if neither.
 
     These conditions are kubestow's own, and so are the same for every release.
@@ -206,15 +206,13 @@ class ClusterDryRun:
     If the preemptor depends only on the pods of some `nodes` (bool[N]), the other units never leave.
     """
 
-    def __init__(
-        self, state: "State", trial: "State", lower: Evictable, nodes: "Bools | None" = None
-    ) -> None:
+    def __init__(self, state: State, trial: State, lower: Evictable, nodes: Bools | None = None) -> None:
         self._state, self.trial = state, trial
         self._lower, self.protected_pods, self.units = lower, lower.protected_pods, lower.units
         self._matters = state.node_of >= 0 if nodes is None else nodes[state.node_of]  # by pod
         self._candidates = self._positions_of(self._matters)  # the units that may become victims
 
-    def _positions_of(self, pods: "Bools") -> list[int]:
+    def _positions_of(self, pods: Bools) -> list[int]:
         """Return the positions of the units that have one of some pods (bool[P]), in order."""
         has_pod = np.zeros(len(self.units), dtype=np.bool_)
         has_pod[self._lower.positions[pods[self._lower.pods]]] = True
@@ -241,7 +239,7 @@ class ClusterDryRun:
             start, end = end, 2 * end
         return False
 
-    def spare_unless(self, matters: "Bools") -> None:
+    def spare_unless(self, matters: Bools) -> None:
         """Reprieve the units without a pod that matters (bool[P]), without putting them back."""
         self._candidates = sorted(set(self._positions_of(matters)).intersection(self._candidates))
 
@@ -251,7 +249,7 @@ class ClusterDryRun:
     def _remove(self, pods: Sequence[int]) -> None:
         self.trial.remove_in_dry_run(pods)
 
-    def why_protected(self, fits: Callable[[], object]) -> "Status | None":
+    def why_protected(self, fits: Callable[[], object]) -> Status | None:
         """Remove the protected pods, too. Return the status that blames them if the group then fits."""
         if not self.protected_pods:
             return None
@@ -271,14 +269,14 @@ class ClusterDryRun:
         return tuple(j for k in self._candidates for j in self.units[k].pods if self.trial.node_of[j] < 0)
 
 
-def is_local(cluster: "Cluster", i: int) -> bool:
+def is_local(cluster: Cluster, i: int) -> bool:
     """Whether the filters for pod i depend only on the pods of its own node."""
     spec = cluster.pods[i].pod.spec
     has_affinity = cluster.pods[i].terms != PodTerms()
     return not (hard_constraints(cluster, i) or spec.volumes or spec.resource_claims or has_affinity)
 
 
-def _all_pass(variant: WorkloadCycleVariant, trial: "State", members: Assignment) -> bool:
+def _all_pass(variant: WorkloadCycleVariant, trial: State, members: Assignment) -> bool:
     """Whether the members pass on their assigned nodes if placed in order; the trial is restored."""
     placed: list[int] = []
     for i, n in members.items():
@@ -292,9 +290,7 @@ def _all_pass(variant: WorkloadCycleVariant, trial: "State", members: Assignment
     return len(placed) == len(members)
 
 
-def _is_in_other_domain(
-    cluster: "Cluster", state: "State", root: Group, j: int, assignment: Assignment
-) -> bool:
+def _is_in_other_domain(cluster: Cluster, state: State, root: Group, j: int, assignment: Assignment) -> bool:
     """Whether a tree's member runs in another domain than the new members of a group that it is below."""
     for group in (*root.leaves(), *root.composites_in_subtree()) if isinstance(root, Composite) else ():
         if j in group.members:
@@ -307,7 +303,7 @@ def _is_in_other_domain(
 
 
 def _victims_by_member(
-    state: "State", assignment: Mapping[int, int], victims: tuple[int, ...]
+    state: State, assignment: Mapping[int, int], victims: tuple[int, ...]
 ) -> dict[int, tuple[int, ...]]:
     first = next(iter(assignment))
     first_member_on: dict[int, int] = {}

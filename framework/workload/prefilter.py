@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 
-def devices_needed(cluster: "Cluster", state: "State", info: PodGroupInfo) -> int:
+def devices_needed(cluster: Cluster, state: State, info: PodGroupInfo) -> int:
     """Return the fewest devices that any member needs for its own unallocated claims."""
     index = device_index(cluster)
     if index is None or state.claims is None or not any(index.needs_devices(i) for i in info.pods):
@@ -64,7 +64,7 @@ def _min_request_devices(request: Request) -> int:
     return min(counts, default=0)
 
 
-def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
+def free_devices(cluster: Cluster, state: State) -> Ints | None:
     """Return the number of free devices for each node: its local ones plus all that are not node-local.
 
     Returns
@@ -86,7 +86,7 @@ def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
 
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, _index: None)
-def _node_of_devices(cluster: "Cluster", index: DeviceIndex) -> dict[int, int]:
+def _node_of_devices(cluster: Cluster, index: DeviceIndex) -> dict[int, int]:
     """Return the node of each device, -1 if several nodes may reach it."""
     node_of: dict[int, int] = {}
     for device in index.inventory.devices:
@@ -105,7 +105,7 @@ class GroupCapacity:
     info : PodGroupInfo
     """
 
-    def __init__(self, cluster: "Cluster", state: "State", info: PodGroupInfo) -> None:
+    def __init__(self, cluster: Cluster, state: State, info: PodGroupInfo) -> None:
         self._cluster = cluster
         self._state = state
         self._info = info

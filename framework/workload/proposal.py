@@ -48,7 +48,7 @@ class Proposal(WorkloadCycleVariant):
         return super().why_infeasible(info, scheduled, remaining)
 
     def choose(
-        self, state: "State", info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
+        self, state: State, info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
     ) -> PlacementAttempt:
         """Return the candidate with the highest `rank`; the first, which has the smallest name, on ties."""
         totals = self.totals(state, info, candidates)  # normalised together, unlike in `rank`
@@ -58,7 +58,7 @@ class Proposal(WorkloadCycleVariant):
         ]
         return candidates[ranks.index(max(ranks))]
 
-    def rank_bound(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
+    def rank_bound(self, state: State, info: PodGroupInfo, placement: Placement) -> Rank:
         """Rank a placement as if every member were on its best-scoring node."""
         desired_met = 0
         if info.group.desired_count is not None:
@@ -68,7 +68,7 @@ class Proposal(WorkloadCycleVariant):
             total += scorer.weight * scorer.highest_score(state, info, placement)
         return len(info.pods), desired_met, total
 
-    def rank(self, state: "State", info: PodGroupInfo, candidate: PlacementAttempt) -> Rank:
+    def rank(self, state: State, info: PodGroupInfo, candidate: PlacementAttempt) -> Rank:
         """Rank by the members placed, the desired members that fit, and the total score."""
         placement, assignment = candidate.placement, candidate.assignment
         desired_met = 0

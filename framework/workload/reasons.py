@@ -18,7 +18,7 @@ Reason = tuple[str, tuple[str, ...]]
 
 
 def reasons_of_group(
-    cluster: "Cluster", state: "State", group: Group, pdb_tracker: "PdbTracker"
+    cluster: Cluster, state: State, group: Group, pdb_tracker: PdbTracker
 ) -> dict[int, Reason]:
     """Run the group's cycle, and return the reason of each pending member that it does not bind.
 
@@ -43,7 +43,7 @@ def reasons_of_group(
     }
 
 
-def _reason(cluster: "Cluster", cycle: GroupCycle, member: MemberOutcome) -> Reason:
+def _reason(cluster: Cluster, cycle: GroupCycle, member: MemberOutcome) -> Reason:
     member_cycle, message = member.cycle, member.message
     if member_cycle.error:
         return member_cycle.error, (names.GANG_SCHEDULING,)

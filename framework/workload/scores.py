@@ -26,12 +26,12 @@ class NodeResourcesFitOfPlacement(PlacementScorer):
 
     name: ClassVar[str] = names.NODE_RESOURCES_FIT
 
-    def __init__(self, cluster: "Cluster", resources: Sequence[ResourceSpec]) -> None:
+    def __init__(self, cluster: Cluster, resources: Sequence[ResourceSpec]) -> None:
         super().__init__(cluster)
         self._resources = resources
 
     def score_placement(
-        self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
+        self, state: State, info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> int:
         """Score 0 to 100, ignoring scalar resources that no placed member requests."""
         cluster, nodes = self.cluster, placement.indices
@@ -59,7 +59,7 @@ class PodGroupPodsCount(PlacementScorer):
     name: ClassVar[str] = names.POD_GROUP_PODS_COUNT
 
     def score_placement(
-        self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
+        self, state: State, info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> int:
         """Count the members."""
         return len(info.scheduled) + len(assignment)

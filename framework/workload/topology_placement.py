@@ -29,7 +29,7 @@ class TopologyPlacement(PlacementGenerator):
     name: ClassVar[str] = names.TOPOLOGY_PLACEMENT
 
     def generate_placements(
-        self, state: "State", info: PodGroupInfo, parents: Sequence[Placement]
+        self, state: State, info: PodGroupInfo, parents: Sequence[Placement]
     ) -> Sequence[Placement] | Status:
         """Divide the parents by each key, domains in the order of their names."""
         placements = parents
@@ -50,7 +50,7 @@ class TopologyPlacement(PlacementGenerator):
         """Report that there is no placement."""
         return f"no placement: no node has the labels {', '.join(info.group.topology_keys)}"
 
-    def _pinned(self, state: "State", info: PodGroupInfo, key: str) -> str | Status | None:
+    def _pinned(self, state: State, info: PodGroupInfo, key: str) -> str | Status | None:
         """Return the domain that members occupy: None if none is placed, an error if it is not unique."""
         domains = self.cluster.group_domains(key)
         occupied = pinned_domains(self.cluster, state, info.group, key)
@@ -77,7 +77,7 @@ class TopologyPlacementGenerator(TopologyPlacement):
     name: ClassVar[str] = names.TOPOLOGY_PLACEMENT_GENERATOR
 
 
-def _divide(cluster: "Cluster", parent: Placement, key: str) -> dict[str, Placement]:
+def _divide(cluster: Cluster, parent: Placement, key: str) -> dict[str, Placement]:
     """Return the part of a placement in each domain, in the order of the domains' names.
 
     Most groups divide the whole cluster, so that result is shared.
@@ -90,11 +90,11 @@ def _divide(cluster: "Cluster", parent: Placement, key: str) -> dict[str, Placem
 
 
 @cached(Dependency.NODES, key=lambda cluster, key: key)
-def _parts_of_cluster(cluster: "Cluster", key: str) -> dict[str, Placement]:
+def _parts_of_cluster(cluster: Cluster, key: str) -> dict[str, Placement]:
     return _parts(cluster, whole_cluster(cluster), key)
 
 
-def _parts(cluster: "Cluster", parent: Placement, key: str) -> dict[str, Placement]:
+def _parts(cluster: Cluster, parent: Placement, key: str) -> dict[str, Placement]:
     domains = cluster.group_domains(key)
     present = set(domains.ids[parent.nodes].tolist()) - {NO_DOMAIN}
     return {

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-def initial_state(cluster: "Cluster") -> State:
+def initial_state(cluster: Cluster) -> State:
     """Return the state at the start of a pass, in which queued pods keep their input nominations."""
     state = State.initial(cluster, nominations=True)
     for group in groups(cluster):
@@ -28,7 +28,7 @@ def initial_state(cluster: "Cluster") -> State:
     return state
 
 
-def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
+def group_in_cycle(cluster: Cluster, i: int) -> Group | None:
     """Return the group or the tree's root with which pending pod i is scheduled; None if it goes alone."""
     group = group_of(cluster, i)
     tree = tree_of(cluster, group) if group is not None else None
@@ -44,7 +44,7 @@ def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
 
 
 def scheduling_units(
-    cluster: "Cluster", pods: Iterable[int], *, is_first_pass: bool = True
+    cluster: Cluster, pods: Iterable[int], *, is_first_pass: bool = True
 ) -> Iterator[int | Group]:
     """Return the scheduling units in order, given pending pods in queue order.
 

@@ -26,7 +26,7 @@ class V1_37(WorkloadCycleVariant):
     total score wins, and ties go to the smallest name.
     """
 
-    def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer], percentage: int) -> None:
+    def __init__(self, cluster: Cluster, scorers: Sequence[PlacementScorer], percentage: int) -> None:
         super().__init__(cluster, (TopologyPlacementGenerator(cluster), *scorers))
         self._percentage = percentage
 

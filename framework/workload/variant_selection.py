@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].scheduler)
-def variant_for(cluster: "Cluster", i: int) -> WorkloadCycleVariant:
+def variant_for(cluster: Cluster, i: int) -> WorkloadCycleVariant:
     """Return the workload cycle variant of pod i's profile."""
     scheduler = cluster.pods[i].scheduler
     chosen = cluster.profiles[scheduler].workload_cycle
@@ -38,21 +38,21 @@ def variant_for(cluster: "Cluster", i: int) -> WorkloadCycleVariant:
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].scheduler)
-def variant_of_trees(cluster: "Cluster", i: int) -> V1_37:
+def variant_of_trees(cluster: Cluster, i: int) -> V1_37:
     """Return the variant that schedules pod i's tree of groups; only 1.37 supports trees."""
     scheduler = cluster.pods[i].scheduler
     variant = V1_37(cluster, _scorers(cluster, scheduler), _percentage(cluster, scheduler))
     return variant.with_custom_plugins(cluster.profiles[scheduler].configured.plugins)
 
 
-def _proposal(cluster: "Cluster", scheduler: str) -> Proposal:
+def _proposal(cluster: Cluster, scheduler: str) -> Proposal:
     args = cast("GangSchedulingArgs", cluster.profiles[scheduler].args(names.GANG_SCHEDULING))
     kinds = (DRATestPlugin, PlacementBinPacking, PlacementPodCountScorer)
     chosen = [kind(cluster) for kind in kinds if kind.name in args.placement_plugins]
     return Proposal(cluster, (TopologyPlacement(cluster), *chosen))
 
 
-def _scorers(cluster: "Cluster", scheduler: str) -> tuple[PlacementScorer, ...]:
+def _scorers(cluster: Cluster, scheduler: str) -> tuple[PlacementScorer, ...]:
     fit = cast("NodeResourcesFitArgs", cluster.profiles[scheduler].args(names.NODE_RESOURCES_FIT))
     scorers = (
         NodeResourcesFitOfPlacement(cluster, fit.scoring_strategy.resources),
@@ -62,7 +62,7 @@ def _scorers(cluster: "Cluster", scheduler: str) -> tuple[PlacementScorer, ...]:
     return tuple(item for item in scorers if not plugins.placement_score.disables(item.name))
 
 
-def _percentage(cluster: "Cluster", scheduler: str) -> int:
+def _percentage(cluster: Cluster, scheduler: str) -> int:
     """Return percentageOfPlacementsToScore: the profile's, or else the configuration's."""
     of_profile = cluster.profiles[scheduler].configured.percentage_of_placements_to_score
     configuration = cluster.snapshot.configuration or KubeSchedulerConfiguration()

@@ -63,7 +63,7 @@ class WorkloadCycleVariant:
     scores_read_nodes: ClassVar[bool] = False
     """Whether the choice of a placement depends on the nodes that members have in it."""
 
-    def __init__(self, cluster: "Cluster", built_in: Sequence[PlacementPlugin]) -> None:
+    def __init__(self, cluster: Cluster, built_in: Sequence[PlacementPlugin]) -> None:
         self.cluster = cluster
         self.custom_plugins: tuple[PlacementPlugin, ...] = ()
         self.generators = tuple(p for p in built_in if isinstance(p, PlacementGenerator))
@@ -89,7 +89,7 @@ class WorkloadCycleVariant:
                 self._weights[name] = configured.weight(name, configured.placement_score, plugin.weight)
         return self
 
-    def generate(self, state: "State", info: PodGroupInfo, nodes: Bools) -> Sequence[Placement] | Status:
+    def generate(self, state: State, info: PodGroupInfo, nodes: Bools) -> Sequence[Placement] | Status:
         """Let each generator divide the placements of the one before; a `Status` if none is left."""
         placements: Sequence[Placement] = (Placement("", nodes),)
         for generator in self.generators:
@@ -119,7 +119,7 @@ class WorkloadCycleVariant:
         return False
 
     def choose(
-        self, state: "State", info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
+        self, state: State, info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
     ) -> PlacementAttempt:
         """Return the best of at least one feasible placement, given in the order of their names."""
         if len(candidates) == 1:  # it is not scored
@@ -127,21 +127,19 @@ class WorkloadCycleVariant:
         totals = self.totals(state, info, candidates)
         return candidates[totals.index(max(totals))]
 
-    def post_filter(
-        self, trial: "State", info: PodGroupInfo, cycle: Cycle, pdb_tracker: "PdbTracker"
-    ) -> None:
+    def post_filter(self, trial: State, info: PodGroupInfo, cycle: Cycle, pdb_tracker: PdbTracker) -> None:
         """Run PostFilter for a member that fits no node, if members have their own; updates `cycle`."""
 
-    def assume(self, trial: "State", cycle: Cycle) -> None:
+    def assume(self, trial: State, cycle: Cycle) -> None:
         """Place a member on the node that its cycle found."""
         trial.withdraw_nomination(cycle.pod)
         trial.place(cycle.pod, cycle.node, cycle.allocations)
 
-    def rank_bound(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
+    def rank_bound(self, state: State, info: PodGroupInfo, placement: Placement) -> Rank:
         """Return an upper bound on the rank of a placement's assignments, if `choose` uses ranks."""
         return (inf,)
 
-    def rank(self, state: "State", info: PodGroupInfo, candidate: PlacementAttempt) -> Rank:
+    def rank(self, state: State, info: PodGroupInfo, candidate: PlacementAttempt) -> Rank:
         """Return the rank of a candidate, if `choose` uses ranks."""
         return ()
 
@@ -173,7 +171,7 @@ class WorkloadCycleVariant:
         return NONE_SCHEDULABLE if placed_none and not remaining else ""
 
     def scores(
-        self, state: "State", info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
+        self, state: State, info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
     ) -> list[dict[str, float]]:
         """Return the normalised and weighted scores of each candidate, by plugin."""
         by_candidate: list[dict[str, float]] = [{} for _ in candidates]
@@ -193,9 +191,7 @@ class WorkloadCycleVariant:
                 )
         return by_candidate
 
-    def totals(
-        self, state: "State", info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
-    ) -> list[float]:
+    def totals(self, state: State, info: PodGroupInfo, candidates: Sequence[PlacementAttempt]) -> list[float]:
         """Return the weighted sum of the scores of each candidate."""
         return [sum(scores.values(), 0.0) for scores in self.scores(state, info, candidates)]
 

@@ -38,7 +38,7 @@ class VictimRanking:
         PDB to the nodes of the units that it covers.
     """
 
-    def __init__(self, state: "State", emptied: "State", pdb_tracker: "PdbTracker") -> None:
+    def __init__(self, state: State, emptied: State, pdb_tracker: PdbTracker) -> None:
         self.pdb_tracker = pdb_tracker
         self._was_pending: Bools = state.node_of < 0
         victims = np.flatnonzero(~self._was_pending & (emptied.node_of < 0)).tolist()
@@ -53,7 +53,7 @@ class VictimRanking:
                 for budget in pdb_tracker.budgets_to_charge(j):
                     self.nodes_by_budget[budget] |= nodes
 
-    def costs(self, trial: "State") -> "NodeCosts":
+    def costs(self, trial: State) -> NodeCosts:
         """Return the costs in a trial, in which earlier groups of a tree may be placed."""
         costs = NodeCosts(self, trial.cluster.n_nodes)
         for n in trial.node_of[self._was_pending & (trial.node_of >= 0)].tolist():

@@ -53,7 +53,7 @@ def read_cases(paths: Sequence[str | Path], plugins: Sequence[str]) -> Iterator[
                 yield _case(read_json(file, line, place), _Reader(file, place), plugins)
 
 
-def _case(raw: Any, reader: "_Reader", plugins: Sequence[str]) -> HintCase:
+def _case(raw: Any, reader: _Reader, plugins: Sequence[str]) -> HintCase:
     if not isinstance(raw, dict):
         raise reader.error("", "must be a map with id, plugin, pod, old, new and objects")
     name = reader.text(raw, "id")
@@ -91,7 +91,7 @@ def read_timelines(path: str | Path) -> tuple[Timeline, ...]:
     return tuple(timelines)
 
 
-def _timeline(raw: Any, reader: "_Reader") -> Timeline:
+def _timeline(raw: Any, reader: _Reader) -> Timeline:
     if not isinstance(raw, dict):
         raise reader.error("", "must be a map with name, objects and trace")
     name = reader.text(raw, "name")
@@ -115,7 +115,7 @@ def _timeline(raw: Any, reader: "_Reader") -> Timeline:
     )
 
 
-def _step(raw: Any, reader: "_Reader") -> Step:
+def _step(raw: Any, reader: _Reader) -> Step:
     if not isinstance(raw, dict):
         raise reader.error("", "must be a map with at and op")
     seconds = raw.get("at")
@@ -158,7 +158,7 @@ class _Reader:
         self.file = file
         self._place = place
 
-    def inside(self, place: str) -> "_Reader":
+    def inside(self, place: str) -> _Reader:
         """Return a reader for a named part."""
         return _Reader(self.file, place)
 

@@ -6,7 +6,7 @@ It comes from a file, or from the instance itself.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ...models.ecosystem.rules import UnmodelledRules, with_names
 from ...models.errors import InputError, KubestowError
@@ -34,9 +34,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ...models.snapshot import Snapshot
-
-
-_Object = TypeVar("_Object", bound=KubeObject)
 
 
 def load_template(path: str | Path, snapshot: Snapshot) -> Template:
@@ -110,7 +107,7 @@ def _with_rules_of(new_objects: Iterable[KubeObject], template: Template, snapsh
     return replace(template, pod=pod, members=tuple(members))
 
 
-def _missing(objects: Iterable[_Object], existing: Iterable[_Object]) -> tuple[_Object, ...]:
+def _missing[Object: KubeObject](objects: Iterable[Object], existing: Iterable[Object]) -> tuple[Object, ...]:
     keys = {item.key for item in existing}
     return tuple(item for item in objects if item.key not in keys)
 

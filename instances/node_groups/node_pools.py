@@ -78,9 +78,7 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
     return Catalogue(tuple(offers), used_group_limits, tuple(shared_limits)), [*catalogue.notes, *counted]
 
 
-def _variants(
-    offer: Offer, launchers: Mapping[str, "_Launcher"], *, catalogue_has_pools: bool
-) -> list[Offer]:
+def _variants(offer: Offer, launchers: Mapping[str, _Launcher], *, catalogue_has_pools: bool) -> list[Offer]:
     """Return an offer as the pools launch it, or the offer itself if no pool is responsible for it."""
     if offer.copied_from:
         return [offer]

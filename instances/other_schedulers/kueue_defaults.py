@@ -5,7 +5,7 @@ Source: kubernetes-sigs/kueue pkg/controller/jobframework/defaults.go.
 
 from dataclasses import replace
 from functools import cached_property
-from typing import Final, TypeVar
+from typing import Final
 
 from ...models.kubernetes import kueue_keys
 from ...models.kubernetes.controllers import Deployment, Job, StatefulSet
@@ -17,7 +17,6 @@ from ...models.lifecycle.owners import Owners, owner_key, with_metadata
 from ...models.snapshot import Snapshot
 from .translation import annotation_or_label
 
-_Object = TypeVar("_Object", bound=KubeObject)
 _UNMANAGED_NAMESPACES: Final = ("kube-system", "kueue-system")
 
 
@@ -46,7 +45,7 @@ class DefaultQueues:
             custom_resources=tuple(map(self.queued, snapshot.custom_resources)),
         )
 
-    def queued(self, item: _Object) -> _Object:
+    def queued[Object: KubeObject](self, item: Object) -> Object:
         """Label an object if it is a workload that was never submitted; others have passed the webhook."""
         meta = item.metadata
         if item.namespace not in self._namespaces or meta.uid or meta.controller:
@@ -54,7 +53,7 @@ class DefaultQueues:
         is_workload = isinstance(item, Pod | Job | Deployment | StatefulSet | CustomWorkload)
         return self.labelled(item) if is_workload and (item.kind, item.key) not in self._running else item
 
-    def labelled(self, item: _Object) -> _Object:
+    def labelled[Object: KubeObject](self, item: Object) -> Object:
         """Label an object with its namespace's default queue, unless it names a queue."""
         if item.namespace not in self._namespaces or annotation_or_label(item, kueue_keys.QUEUE):
             return item

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes.queueing import NO_PRIORITY, UNQUEUED
 
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from .translation import Translation
 
 MAX_QUEUE_DEPTH: Final = 32
-_Queue = TypeVar("_Queue", bound="KubeObject")
 
 
 @dataclass(eq=False)
@@ -106,8 +105,8 @@ def _warn_of_scheduler_preemption(translation: Translation, system: str, lowest_
     )
 
 
-def queue_parents(
-    translation: Translation, queues: Mapping[str, _Queue], parent_of: Callable[[_Queue], str], path: str
+def queue_parents[Queue: "KubeObject"](
+    translation: Translation, queues: Mapping[str, Queue], parent_of: Callable[[Queue], str], path: str
 ) -> dict[str, str]:
     """Return each queue's parent, empty if the input lacks it; raise InputError for a cycle.
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import replace
 from itertools import count
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...models.errors import InputError
 from ...models.kubernetes.admission import PriorityClasses
@@ -45,8 +45,6 @@ if TYPE_CHECKING:
     from ...models.quota_tree import Quota
     from ...models.snapshot import Snapshot
 
-_Object = TypeVar("_Object", bound=KubeObject)
-_Key = TypeVar("_Key", bound="Hashable")
 HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
 """The scheduling gate by which `Translation.keep_pending` keeps a pod pending."""
 
@@ -82,9 +80,11 @@ def _metadata_keys(pods: Iterable[Pod]) -> set[str]:
     return keys
 
 
-def group_pods_by(pods: Iterable[Pod], key: Callable[[Pod], _Key]) -> defaultdict[_Key, list[Pod]]:
+def group_pods_by[Key: "Hashable"](
+    pods: Iterable[Pod], key: Callable[[Pod], Key]
+) -> defaultdict[Key, list[Pod]]:
     """Group pods by a key, in input order."""
-    groups: defaultdict[_Key, list[Pod]] = defaultdict(list)
+    groups: defaultdict[Key, list[Pod]] = defaultdict(list)
     for pod in pods:
         groups[key(pod)].append(pod)
     return groups
@@ -137,7 +137,7 @@ class Translation:
         self._group_keys = {item.key for item in (*snapshot.pod_groups, *snapshot.composite_pod_groups)}
         self._notes: dict[str, set[str]] = defaultdict(set)
 
-    def objects(self, model: type[_Object]) -> dict[str, _Object]:
+    def objects[Object: KubeObject](self, model: type[Object]) -> dict[str, Object]:
         """Return the custom resources of a kind by key."""
         return {item.key: item for item in self.snapshot.custom_resources if isinstance(item, model)}
 

@@ -22,7 +22,7 @@ from ...models.validation.creation.devices import new_counter_set_errors, new_de
 from ...models.validation.creation.metadata import new_metadata_errors
 from ...models.validation.creation.names import label_name_error
 from ...models.validation.resource_api import claim_status_errors, device_errors, slice_errors
-from .part_templates import M, TemplateReader, Templates, ascii_text
+from .part_templates import TemplateReader, Templates, ascii_text
 from .unknown_fields import shape_of
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ class DeviceReader(TemplateReader):
         except ValueError, TypeError, KeyError:  # which include the errors of pydantic and orjson
             return None
 
-    def _parse(self, model: type[M], raw: Any) -> M:
+    def _parse[M: KubeModel](self, model: type[M], raw: Any) -> M:
         # orjson writes NaN and infinity as null, so a text with null may stand for different values.
         if b":null" in _exact_text(dict.copy(raw)).replace(b'"creationTimestamp":null', b""):
             raise ValueError

@@ -1,14 +1,12 @@
 """Read a document's maps field by field, reporting errors with their path; unread fields are errors."""
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from ...models.errors import InputError
 from ...models.inputs.scenario import SECOND
 from ...models.kubernetes.base import parse_duration
 from ...models.plan_model import supported_version
-
-T = TypeVar("T")
 
 
 class Required:
@@ -75,7 +73,7 @@ class Section:
         """Whether a field is present."""
         return self._raw.get(field) is not None
 
-    def parsed(self, field: str, parse: Callable[[Any], T], default: T | Required | None) -> Any:
+    def parsed[T](self, field: str, parse: Callable[[Any], T], default: T | Required | None) -> Any:
         """Return a field's value, as read by a function that raises `ValueError`, or a default."""
         self._read.add(field)
         value = self._raw.get(field)
@@ -169,7 +167,7 @@ class Section:
                 raise self.error(f"{field}[{index}]", "is not a Kubernetes object (a map)")
         return objects
 
-    def section(self, field: str, *, required: bool = False) -> "Section":
+    def section(self, field: str, *, required: bool = False) -> Section:
         """Return a nested section; an empty one if the field is absent and not required."""
         self._read.add(field)
         value = self._raw.get(field)
@@ -179,14 +177,14 @@ class Section:
             value = {}
         return Section(self.file, self._field_path(field), value)
 
-    def sections(self, field: str) -> Sequence["Section"]:
+    def sections(self, field: str) -> Sequence[Section]:
         """Return a list of nested sections."""
         return [
             Section(self.file, self._field_path(f"{field}[{index}]"), raw)
             for index, raw in enumerate(self.list_of(field))
         ]
 
-    def _typed(self, field: str, kind: type[T], expected: str, default: T | Required) -> T:
+    def _typed[T](self, field: str, kind: type[T], expected: str, default: T | Required) -> T:
         def parse(value: Any) -> T:
             if not isinstance(value, kind):
                 raise ValueError(f"must be {expected}, not {value!r}")

@@ -35,7 +35,7 @@ class BufferedPipe(str):
     __slots__ = ("files",)
     files: list[tuple[str, bytes]]
 
-    def __new__(cls, name: str) -> "BufferedPipe":
+    def __new__(cls, name: str) -> BufferedPipe:
         """Read the pipe to its end."""
         pipe = super().__new__(cls, name)
         pipe.files = list(read_files([name]))

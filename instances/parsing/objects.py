@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...models.errors import InputError
 from ...models.kubernetes import custom_workloads
@@ -70,7 +70,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 AnyObject = KubeObject | KubeSchedulerConfiguration
-T = TypeVar("T", bound=AnyObject)
 
 # The number of objects between two progress reports.
 PROGRESS_INTERVAL: Final = 256
@@ -507,7 +506,7 @@ class Objects:
         """Whether there is an object of this kind and key."""
         return (kind, key) in self._by_key
 
-    def of(self, model: type[T]) -> tuple[T, ...]:
+    def of[T: AnyObject](self, model: type[T]) -> tuple[T, ...]:
         """Return the objects of a kind. Before `admit_pods`, each call builds the replicas again."""
         if model is Pod:
             return cast("tuple[T, ...]", self._admitted or self._built_pods(lambda pod: pod))
@@ -524,7 +523,7 @@ class Objects:
         resources = (item for kind in CUSTOM_KINDS for item in self.of_kind(".".join(kind)))
         return (*resources, *self.of(custom_workloads.CustomWorkload))
 
-    def with_files(self, model: type[T]) -> list[tuple[str, T]]:
+    def with_files[T: AnyObject](self, model: type[T]) -> list[tuple[str, T]]:
         """Return a (file, object) pair for each object of a kind."""
         files = [file for file, _, _ in self._items[model].values()]
         return list(zip(files, self.of(model), strict=True))

@@ -7,7 +7,7 @@ Such parts are equal apart from a few *individual* fields, such as a name. The f
 from collections.abc import Callable, Hashable, Mapping
 from datetime import datetime
 from hashlib import blake2b
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 import orjson
 
@@ -18,12 +18,10 @@ from ...models.validation.creation.names import object_name_error
 from .timestamps import NewestTimestamp
 from .unknown_fields import shape_of
 
-M = TypeVar("M", bound=KubeModel)
-
 _MAX_KEY_BYTES: Final = 512  # longer texts are hashed
 
 
-class Templates(Generic[M]):
+class Templates[M: KubeModel]:
     """The templates of one part of a pod. Its methods raise ValueError or TypeError for a doubtful part.
 
     Parameters
@@ -78,7 +76,7 @@ class TemplateReader:
             self._valid_as_new.add(id(template))
         return id(template) in self._valid_as_new and not object_name_error(name)
 
-    def _template(self, templates: Templates[M], raw: Any, own: dict[str, Any]) -> M:
+    def _template[M: KubeModel](self, templates: Templates[M], raw: Any, own: dict[str, Any]) -> M:
         """Return a part's template, which is the validated part if it is the first; `own` as in `key_of`."""
         key = templates.key_of(raw, own)
         part = templates.by_key.get(key)
@@ -92,13 +90,13 @@ class TemplateReader:
             templates.by_key[key] = compact(part)
         return part
 
-    def _part(self, templates: Templates[M], raw: Any) -> M:
+    def _part[M: KubeModel](self, templates: Templates[M], raw: Any) -> M:
         """Return a part: its template, with its individual fields."""
         own: dict[str, Any] = {}
         template, names = self._template(templates, raw, own), templates.attributes
         return copy_with(template, **{names[name]: value for name, value in own.items()}) if own else template
 
-    def _parts(self, templates: Templates[M], raw: Any) -> tuple[M, ...]:
+    def _parts[M: KubeModel](self, templates: Templates[M], raw: Any) -> tuple[M, ...]:
         return tuple([self._part(templates, item) for item in raw])
 
     def _time(self, text: Any) -> datetime:

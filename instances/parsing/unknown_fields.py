@@ -99,7 +99,7 @@ def with_misspelling_hint(error: InputError, model: type[BaseModel], raw: Mappin
     return error
 
 
-def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[UnknownField]:
+def _unknown(shape: Shape, raw: Mapping[str, Any], path: str) -> Iterator[UnknownField]:
     """Yield the unknown fields of one part and of the parts nested in it; `path` is their prefix."""
     for name in raw:
         if isinstance(name, str) and name not in shape.known:

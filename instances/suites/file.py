@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from glob import glob, has_magic
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Final, get_args
 
 from pydantic import ValidationError
 
@@ -31,7 +31,6 @@ from .best_known import load_known
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-Entry = TypeVar("Entry", OwnScheduler, Source)
 
 CATALOGUE: Final = "catalogue"
 """The name of the bundled suite."""
@@ -128,7 +127,9 @@ def read_suite(file: str, known_file: str, document: Any) -> Suite:
     return suite
 
 
-def _validated(model: type[Entry], raw: Any, file: str, location: str) -> Entry:
+def _validated[Entry: (OwnScheduler, Source)](
+    model: type[Entry], raw: Any, file: str, location: str
+) -> Entry:
     """Read an entry that has the schema of a study file."""
     try:
         return model.model_validate(raw)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from ...models.inputs.scenario import SECOND
 from ...models.kubernetes.base import parse_duration
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from ..parsing.field_reader import Section
     from .table import Table
 
-T = TypeVar("T")
 
 _TIMES: Final = ("arrival", "duration", "start", "end")
 _FIELDS: Final = (*_TIMES, "name", "count", "topologyKey", "priority")
@@ -145,7 +144,7 @@ def _by_subject(
     return columns
 
 
-def _without(fields: Mapping[str, T], subjects: Collection[str]) -> dict[str, T]:
+def _without[T](fields: Mapping[str, T], subjects: Collection[str]) -> dict[str, T]:
     return {subject: column for subject, column in fields.items() if subject not in subjects}
 
 

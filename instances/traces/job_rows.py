@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...models.errors import InputError
 from . import cells
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from .cells import Cell
     from .table import Table
 
-T = TypeVar("T")
 Value = str | int | float | bool
 """A value that a scenario compares with cells."""
 
@@ -127,7 +126,7 @@ class Rows:
         """Return the decimal mark of a numeric column, as `cells.number` takes it."""
         return self._decimals[name]
 
-    def convert(self, name: str, parse: Callable[[Cell], T]) -> list[T | None]:
+    def convert[T](self, name: str, parse: Callable[[Cell], T]) -> list[T | None]:
         """Parse each distinct cell of a column once. A ValueError makes its rows invalid, and gives None."""
         values: dict[Cell, T | None] = {}
         errors: dict[Cell, str] = {}

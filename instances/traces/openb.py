@@ -188,7 +188,7 @@ class _Node:
     model: str
 
     @classmethod
-    def read(cls, row: CsvRow) -> "_Node":
+    def read(cls, row: CsvRow) -> _Node:
         gpus = row.count("gpu")
         # the most devices in a ResourceSlice; a node's GPUs are one slice
         if gpus > _MAX_GPUS:
@@ -226,7 +226,7 @@ class _Pod:
     qos: str
 
     @classmethod
-    def read(cls, row: CsvRow) -> "_Pod":
+    def read(cls, row: CsvRow) -> _Pod:
         gpus, milli = row.count("num_gpu"), row.count("gpu_milli")
         if gpus == 0 and milli:
             row.fail("gpu_milli", f"must be 0 if num_gpu is 0, not {milli}")
@@ -241,7 +241,7 @@ class _Pod:
         cpu, memory = row.count("cpu_milli"), row.count("memory_mib")
         return cls(row.text("name"), cpu, memory, gpus, milli, models, qos)
 
-    def repeated(self, time: int) -> "_Pod":
+    def repeated(self, time: int) -> _Pod:
         """Return the pod for the list's first copy (0), its second (1), and so on."""
         return replace(self, name=f"{self.name}-{time + 1}") if time else self
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from ..errors import KubestowError
 
-Value: TypeAlias = int | float | str
+type Value = int | float | str
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -11,7 +11,6 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cached_property
 from itertools import count, islice
-from typing import TypeVar
 
 from ..kubernetes.config import KubeSchedulerConfiguration
 from ..kubernetes.meta import KubeObject, ObjectMeta
@@ -24,8 +23,6 @@ from ..lifecycle.owners import stable_uid, with_spec
 from ..lifecycle.pod_factory import PodFactory, after_failed_attempt
 from ..lifecycle.volume_doubts import VolumeDoubts
 from ..snapshot import Snapshot
-
-_Prioritised = TypeVar("_Prioritised", Pod, PodGroup, CompositePodGroup)
 
 
 @dataclass(frozen=True)
@@ -190,7 +187,7 @@ class RoundWithCopies:
         return {pod: number for number, pods in enumerate(self.copies) for pod in pods}
 
 
-def _doubled(item: _Prioritised) -> _Prioritised:
+def _doubled[Prioritised: (Pod, PodGroup, CompositePodGroup)](item: Prioritised) -> Prioritised:
     """Double the priority of a pod or group, and the thresholds that are compared with priorities."""
     change: dict[str, object] = {}
     if item.spec.priority is not None:

@@ -5,7 +5,7 @@ Sources: kubernetes plugin/pkg/admission/priority; KEP-4664.
 
 from collections.abc import Hashable, Iterable, Iterator
 from operator import itemgetter
-from typing import Any, TypeVar
+from typing import Any
 
 from ..errors import InputError
 from .base import assemble, copy_with
@@ -67,7 +67,6 @@ _PRIORITY_FIELDS = itemgetter(
     "preemption_policy",
     "allow_disruption_by_priority_greater_than_or_equal",
 )
-_AnyItem = TypeVar("_AnyItem", Pod, PodGroup, CompositePodGroup)
 
 
 def was_admitted(pod: Pod) -> bool:
@@ -75,7 +74,9 @@ def was_admitted(pod: Pod) -> bool:
     return bool(pod.metadata.uid) and pod.spec.priority is not None
 
 
-def admit(item: _AnyItem, classes: PriorityClasses, file: str = "", *, keeps_guard: bool = False) -> _AnyItem:
+def admit[AnyItem: (Pod, PodGroup, CompositePodGroup)](
+    item: AnyItem, classes: PriorityClasses, file: str = "", *, keeps_guard: bool = False
+) -> AnyItem:
     """Return a pod or pod group with its priority and related fields filled in, if missing.
 
     `priority`, `preemptionPolicy` and, for a pod, KEP-4664's `allowDisruptionByPriorityGreaterThanOrEqual`
@@ -93,8 +94,8 @@ def admit(item: _AnyItem, classes: PriorityClasses, file: str = "", *, keeps_gua
     return item.model_copy(update={"spec": item.spec.model_copy(update=change)}) if change else item
 
 
-def _admitted_fields(
-    item: _AnyItem, classes: PriorityClasses, file: str, *, keeps_guard: bool
+def _admitted_fields[AnyItem: (Pod, PodGroup, CompositePodGroup)](
+    item: AnyItem, classes: PriorityClasses, file: str, *, keeps_guard: bool
 ) -> dict[str, Any]:
     """Return the fields of a spec that admission changes. `admit_pods` lists the values that this reads."""
     spec = item.spec

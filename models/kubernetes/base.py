@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from functools import cache, lru_cache
-from typing import Annotated, Any, ClassVar, Self, TypeVar
+from typing import Annotated, Any, ClassVar, Self
 
 import orjson
 from pydantic import (
@@ -25,9 +25,6 @@ from pydantic import (
     WrapValidator,
     model_validator,
 )
-
-T = TypeVar("T")
-M = TypeVar("M", bound=BaseModel)
 
 # Words that Kubernetes writes in capitals inside a field name.
 _ACRONYMS = {"ip": "IP", "ips": "IPs", "id": "ID", "uri": "URI"}
@@ -145,7 +142,7 @@ def interned(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
     return WrapValidator(read)
 
 
-def shared(model: Callable[[], T]) -> T:
+def shared[T](model: Callable[[], T]) -> T:
     """Return a default that all objects share, made on first use. pydantic would copy it for each of them."""
     default = cache(model)
     return Field(default_factory=lambda: default())
@@ -209,7 +206,7 @@ class KubeModel(BaseModel):
         return assemble(cls, values, fields_set)
 
 
-def assemble(model: type[M], values: dict[str, Any], fields_set: set[str]) -> M:
+def assemble[M: BaseModel](model: type[M], values: dict[str, Any], fields_set: set[str]) -> M:
     """Return an object with these values for all its fields. Nothing is validated or copied."""
     result = object.__new__(model)
     _set_values(result, values)
@@ -219,12 +216,12 @@ def assemble(model: type[M], values: dict[str, Any], fields_set: set[str]) -> M:
     return result
 
 
-def copy_with(item: M, /, **changes: Any) -> M:
+def copy_with[M: BaseModel](item: M, /, **changes: Any) -> M:
     """Return a copy with other values for fields that are set already. Cached properties are copied too."""
     return assemble(type(item), item.__dict__ | changes, item.__pydantic_fields_set__)
 
 
-def compact(item: M) -> M:
+def compact[M: BaseModel](item: M) -> M:
     """Let an object and its copies share their field names with others (PEP 412), and return it."""
     holder = _plain_class(type(item))()
     for name, value in item.__dict__.items():

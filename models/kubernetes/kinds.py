@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from functools import cache, lru_cache
 from importlib import import_module
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from . import custom_workloads, workload_kinds
 from .config import KubeSchedulerConfiguration
@@ -12,18 +12,15 @@ from .kind_names import KIND_MODULES
 from .meta import KubeObject
 from .pod_creators import PodCreator, is_pod_creator
 
-_Key = TypeVar("_Key")
-_Model = TypeVar("_Model")
 
-
-class _ModelTable(Mapping[_Key, _Model]):
+class _ModelTable[Key, Model](Mapping[Key, Model]):
     """Models by key, given as `module.Class`. Only reading a value imports its module."""
 
-    def __init__(self, names: Mapping[_Key, str]) -> None:
+    def __init__(self, names: Mapping[Key, str]) -> None:
         self._names = names
-        self._models: dict[_Key, _Model] = {}
+        self._models: dict[Key, Model] = {}
 
-    def __getitem__(self, key: _Key) -> _Model:
+    def __getitem__(self, key: Key) -> Model:
         if key not in self._models:
             module, name = self._names[key].split(".")
             self._models[key] = getattr(import_module(f".{module}", __package__), name)
@@ -32,7 +29,7 @@ class _ModelTable(Mapping[_Key, _Model]):
     def __contains__(self, key: object) -> bool:
         return key in self._names
 
-    def __iter__(self) -> Iterator[_Key]:
+    def __iter__(self) -> Iterator[Key]:
         return iter(self._names)
 
     def __len__(self) -> int:

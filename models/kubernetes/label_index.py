@@ -11,11 +11,9 @@ stands for any namespace, or for any value.
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import chain
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from .label_selectors import CompiledSelector, Requirement
-
-T = TypeVar("T")
 
 Scope = Collection[str] | None
 """The namespaces in which a selector applies; None for all."""
@@ -103,7 +101,7 @@ class LabelIndex:
         return by_value.get(value, ())
 
 
-class SelectorIndex(Generic[T]):
+class SelectorIndex[T]:
     """Finds the selectors that match an object. Each is listed under its rarest required label.
 
     Parameters

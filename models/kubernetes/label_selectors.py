@@ -84,11 +84,11 @@ class CompiledSelector(NamedTuple):
                 return False
         return True
 
-    def and_also(self, *more: Requirement) -> "CompiledSelector":
+    def and_also(self, *more: Requirement) -> CompiledSelector:
         """Return the selector with further requirements."""
         return compile_requirements((*self.requirements, *more))
 
-    def split_exceptions(self) -> "tuple[CompiledSelector, list[Requirement]]":
+    def split_exceptions(self) -> tuple[CompiledSelector, list[Requirement]]:
         """Return the selector without its `NotIn` requirements, and the `In` that each of them negates."""
         exceptions = [item._replace(operator="In") for item in self.requirements if item.operator == "NotIn"]
         if not exceptions:

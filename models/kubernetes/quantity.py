@@ -85,7 +85,7 @@ class SpelledFloat(float):
 
     spelling: str
 
-    def __new__(cls, spelling: str) -> "SpelledFloat":
+    def __new__(cls, spelling: str) -> SpelledFloat:
         """Read a float from its spelling."""
         number = super().__new__(cls, spelling)
         number.spelling = spelling

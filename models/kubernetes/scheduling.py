@@ -110,7 +110,7 @@ class CompositePodGroupTemplate(GroupSpec):
     early_modes: ClassVar[Mapping[str, DisruptionMode]] = {}  # v1alpha2 has no groups of groups
 
     name: str
-    composite_pod_group_templates: tuple["CompositePodGroupTemplate", ...] = ()
+    composite_pod_group_templates: tuple[CompositePodGroupTemplate, ...] = ()
     pod_group_templates: tuple[PodGroupTemplate, ...] = ()
 
 

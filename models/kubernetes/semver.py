@@ -50,7 +50,7 @@ class Version:
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Version) and self._rank == other._rank
 
-    def __lt__(self, other: "Version") -> bool:
+    def __lt__(self, other: Version) -> bool:
         return self._rank < other._rank
 
     def __hash__(self) -> int:

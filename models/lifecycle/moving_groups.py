@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 from ..kubernetes.pod import Pod, PodResourceClaim
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimConsumerReference
@@ -13,7 +13,6 @@ from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..snapshot import Snapshot
 from .owners import with_spec, with_status
 
-_Group = TypeVar("_Group", PodGroup, CompositePodGroup)
 _MAX_CONSUMERS: Final = 256  # the API's limit on a claim's `status.reservedFor`
 
 
@@ -68,7 +67,7 @@ def with_movable_groups(snapshot: Snapshot) -> Snapshot:
     )
 
 
-def _with_single_disruption(group: _Group, **fields: object) -> _Group:
+def _with_single_disruption[Group: (PodGroup, CompositePodGroup)](group: Group, **fields: object) -> Group:
     return with_spec(group, disruption_mode="single", **fields)
 
 

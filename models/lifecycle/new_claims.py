@@ -6,7 +6,6 @@ Sources: kubernetes pkg/controller/{resourceclaim,volume/ephemeral,statefulset};
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TypeVar
 
 from ..kubernetes import controllers, resource_api, storage
 from ..kubernetes.meta import KubeObject, ObjectMeta
@@ -14,8 +13,6 @@ from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodT
 from ..kubernetes.scheduling import PodGroup
 from ..kubernetes.volumes import PersistentVolumeClaimVolumeSource, Volume
 from .owners import owned_by, stable_uid, with_spec, with_status
-
-_WithPodSpec = TypeVar("_WithPodSpec", Pod, PodTemplateSpec)
 
 
 def device_claim(
@@ -100,7 +97,9 @@ def claim_volume(name: str, claim: str) -> Volume:
     return Volume(name=name, persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name=claim))
 
 
-def with_volumes(item: _WithPodSpec, volumes: list[Volume]) -> _WithPodSpec:
+def with_volumes[WithPodSpec: (Pod, PodTemplateSpec)](
+    item: WithPodSpec, volumes: list[Volume]
+) -> WithPodSpec:
     """Add volumes, which replace those of the same name."""
     by_name = {volume.name: volume for volume in (*item.spec.volumes, *volumes)}
     return with_spec(item, volumes=tuple(by_name.values())) if volumes else item

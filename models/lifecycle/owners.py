@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from hashlib import sha1
-from typing import Final, TypeVar
+from typing import Final
 from uuid import NAMESPACE_URL
 
 from ..kubernetes import controllers, custom_workloads, spark
@@ -15,10 +15,6 @@ from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable, WorkloadKindSpec
 from ..snapshot import OBJECT_FIELDS, Snapshot
 from .surplus import ordinal_of, ordinals_of
-
-_Object = TypeVar("_Object", bound=KubeModel)
-_Owned = TypeVar("_Owned", bound=KubeObject)
-_Value = TypeVar("_Value")
 
 _Membership = tuple[WorkloadKindSpec, str, str] | None
 """The result of `KindTable.workload_unit_of`."""
@@ -60,17 +56,17 @@ def renamed_pod(pod: Pod, name: str) -> Pod:
     return with_metadata(pod, name=name, uid=stable_uid("Pod", pod.namespace, name))
 
 
-def with_spec(item: _Object, **fields: object) -> _Object:
+def with_spec[Object: KubeModel](item: Object, **fields: object) -> Object:
     """Return an object with some fields of its spec replaced."""
     return item.model_copy(update={"spec": vars(item)["spec"].model_copy(update=fields)})
 
 
-def with_status(item: _Object, **fields: object) -> _Object:
+def with_status[Object: KubeModel](item: Object, **fields: object) -> Object:
     """Return an object with some fields of its status replaced."""
     return item.model_copy(update={"status": vars(item)["status"].model_copy(update=fields)})
 
 
-def with_metadata(item: _Object, **fields: object) -> _Object:
+def with_metadata[Object: KubeModel](item: Object, **fields: object) -> Object:
     """Return an object with some fields of its metadata replaced."""
     return item.model_copy(update={"metadata": vars(item)["metadata"].model_copy(update=fields)})
 
@@ -81,11 +77,11 @@ def owner_key(item: KubeObject) -> tuple[str, str]:
     return ("", "") if owner is None else (owner.kind, f"{item.namespace}/{owner.name}")
 
 
-def once_per_workload(compute: Callable[[Pod], _Value]) -> Callable[[Pod], _Value]:
+def once_per_workload[Value](compute: Callable[[Pod], Value]) -> Callable[[Pod], Value]:
     """Cache a function that reads only a pod's namespace, labels and owners, which replicas share."""
-    values: dict[Hashable, tuple[_Value, Pod]] = {}  # keeping the pod keeps the ids in its key valid
+    values: dict[Hashable, tuple[Value, Pod]] = {}  # keeping the pod keeps the ids in its key valid
 
-    def cached(pod: Pod) -> _Value:
+    def cached(pod: Pod) -> Value:
         key = pod.metadata.replica_key
         if (entry := values.get(key)) is None:
             entry = values[key] = compute(pod), pod
@@ -227,7 +223,9 @@ class Owners:
         chain = self.chain(item)
         return chain[-1] if chain else None
 
-    def dependents(self, objects: Iterable[_Owned]) -> defaultdict[tuple[str, str], list[_Owned]]:
+    def dependents[Owned: KubeObject](
+        self, objects: Iterable[Owned]
+    ) -> defaultdict[tuple[str, str], list[Owned]]:
         """Group objects by the kind and key of each workload above them."""
         groups = defaultdict(list)
         for item in objects:
@@ -327,7 +325,7 @@ def is_active(pod: Pod) -> bool:
     return not (pod.is_terminal or pod.is_terminating)
 
 
-def with_replicas(item: _Object, count: int) -> _Object:
+def with_replicas[Object: KubeModel](item: Object, count: int) -> Object:
     """Return a workload of a scalable kind with another number of pods."""
     if isinstance(item, custom_workloads.CustomWorkload):
         pod_sets = (each.model_copy(update={"count": count}) for each in item.spec.reduced_pod_sets)

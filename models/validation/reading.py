@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Mapping
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
@@ -14,7 +14,6 @@ from ..kubernetes.meta import KubeObject
 from .faults import child_path, one_of
 
 AnyObject = KubeObject | KubeSchedulerConfiguration
-T = TypeVar("T", bound=AnyObject)
 
 # The message for each of pydantic's error types.
 _EXPECTED = {
@@ -104,7 +103,9 @@ def _versioned_path(kind: str, version: str, field: str) -> str:
     return field
 
 
-def read(model: type[T], raw: Mapping[str, Any], file: str, kept: ParseCache | None = None) -> T:
+def read[T: AnyObject](
+    model: type[T], raw: Mapping[str, Any], file: str, kept: ParseCache | None = None
+) -> T:
     """Parse a raw object into its model.
 
     Parameters

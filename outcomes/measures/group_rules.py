@@ -42,7 +42,7 @@ class DomainOfGroup(NamedTuple):
 
 
 def group_violation_messages(
-    cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]
+    cluster: Cluster, placed: Mapping[int, int], victims: Collection[int]
 ) -> Iterator[str]:
     """Yield a message for each rule of a pod group that the final state violates.
 
@@ -65,14 +65,14 @@ def group_violation_messages(
         )
 
 
-def broken_groups(cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]) -> list[Group]:
+def broken_groups(cluster: Cluster, placed: Mapping[int, int], victims: Collection[int]) -> list[Group]:
     """Return the groups that gain members but violate a rule; arguments as for `group_violation_messages`."""
     evicted = frozenset(victims)
     gaining = _gaining(cluster, placed)
     return [g for g, new in gaining if any(_faults(cluster, g, new, placed, evicted))]
 
 
-def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Group, list[int]]]:
+def _gaining(cluster: Cluster, placed: Mapping[int, int]) -> Iterator[tuple[Group, list[int]]]:
     """Yield each group that gains members, with its new members; composite groups come last."""
     # Each subtree includes its root.
     all_composites = (item for root in composites(cluster) for item in root.composites_in_subtree())
@@ -82,7 +82,7 @@ def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Gr
             yield group, new
 
 
-def partly_evicted(cluster: "Cluster", victims: Collection[int]) -> list[Group]:
+def partly_evicted(cluster: Cluster, victims: Collection[int]) -> list[Group]:
     """Return the groups that must be evicted as a whole but lose only some members."""
     evicted = frozenset(victims)
     return [
@@ -92,7 +92,7 @@ def partly_evicted(cluster: "Cluster", victims: Collection[int]) -> list[Group]:
     ]
 
 
-def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
+def nodes_for_member(cluster: Cluster, state: State, i: int) -> Bools:
     """Return the nodes on which pod i alone can be placed without violating a group rule; bool[N].
 
     These are all nodes if the pod has no group. There are none if the group is blocked, would still be below
@@ -112,7 +112,7 @@ def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
 
 
 def _faults(
-    cluster: "Cluster", group: Group, new: list[int], placed: Mapping[int, int], evicted: frozenset[int]
+    cluster: Cluster, group: Group, new: list[int], placed: Mapping[int, int], evicted: frozenset[int]
 ) -> Iterator[str]:
     """Yield a message for each rule that one group with the `new` members violates."""
     if isinstance(group, Composite):
@@ -131,7 +131,7 @@ def _faults(
 
 
 def placements_of(
-    cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int] = ()
+    cluster: Cluster, placed: Mapping[int, int], victims: Collection[int] = ()
 ) -> tuple[DomainOfGroup, ...]:
     """Return the domain of each required key of each group that gained members and breaks no rule.
 

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 @cached(Dependency.STRUCTURE)
-def running_gangs(cluster: "Cluster") -> dict[int, tuple[Group, list[int]]]:
+def running_gangs(cluster: Cluster) -> dict[int, tuple[Group, list[int]]]:
     """Return, by index, each gang that has its quorum in the input, with its members that stay."""
     gangs = (
         (group, [i for i in group.running if not cluster.pods[i].terminating])
@@ -22,7 +22,7 @@ def running_gangs(cluster: "Cluster") -> dict[int, tuple[Group, list[int]]]:
 
 
 def broken_gangs(
-    cluster: "Cluster", placed: Collection[int], victims: Collection[int]
+    cluster: Cluster, placed: Collection[int], victims: Collection[int]
 ) -> list[tuple[Group, int]]:
     """Return each running gang that ends below its quorum, with the number of members that it has left."""
     remaining = (

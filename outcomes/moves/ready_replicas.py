@@ -10,7 +10,7 @@ each eviction, and so cannot evict their last ready replica.
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.state.moves import Bind, Mark
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from ...framework.state.state import State
     from ...models.kubernetes.pod import Pod
 
-T = TypeVar("T")
 
 # Workloads that are tried one by one if no order keeps all of them ready.
 _MAX_RETRIES: Final = 8
@@ -126,7 +125,7 @@ class ReadyReplicas:
                     outages.add(workload)
         return frozenset(outages)
 
-    def with_fewest_outages(
+    def with_fewest_outages[T](
         self, order: Sequence[T], reorder: Callable[[], Sequence[T] | None]
     ) -> Sequence[T]:
         """Improve an order so that workloads with several ready replicas keep one.

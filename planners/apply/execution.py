@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from functools import cache, partial
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.state.moves import Bind
@@ -52,8 +52,6 @@ if TYPE_CHECKING:
     from ...runtime.timetable import Timetable
     from ...solver.options import SolveOptions
 
-MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
-
 
 _NOT_SIMULATED: Final = "may miss the plan, as the time limit ended its simulation"
 # The share of the time for output that is left to the caller, which adds conditions, prints and exits.
@@ -62,7 +60,7 @@ _PRINTING_SHARE: Final = 0.9
 _MAX_QUICK_BINDINGS: Final = 1_000
 
 
-def with_refusal(answer: MoveAnswer) -> MoveAnswer:
+def with_refusal[MoveAnswer: (Drain, Rebalance, Consolidation)](answer: MoveAnswer) -> MoveAnswer:
     """Return an answer whose `execution` says why `apply-plan` would refuse it, or which option it needs."""
     if answer.execution is None:
         return answer

@@ -23,12 +23,11 @@ from .device_allocations import AllocationEnumerator, TooManyAllocations
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
-    from typing import TypeAlias
 
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
 
-    _Allocations: TypeAlias = Mapping[str, Allocation]
+    type _Allocations = Mapping[str, Allocation]
 
 MAX_NODES = 30
 MAX_STATES = 20_000

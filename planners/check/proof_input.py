@@ -9,7 +9,7 @@ The queries read the snapshot directly, without the index or filters that produc
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ...models.validation.creation.names import decimal_integer_error
 
@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ...models.kubernetes.node import Node, Taint
     from ...models.kubernetes.pod import Pod, Toleration
     from ...models.snapshot import Snapshot
-
-T = TypeVar("T")
 
 
 class ProofInput:
@@ -61,7 +59,7 @@ class ProofInput:
         self._namespace_labels = {item.name: item.metadata.labels for item in snapshot.namespaces}
         self._by_reason: dict[int, Any] = {}
 
-    def cached_for_reason(self, row: Mapping[str, Any], compute: Callable[[], T]) -> T:
+    def cached_for_reason[T](self, row: Mapping[str, Any], compute: Callable[[], T]) -> T:
         """Return a value that all rows with the same reason share, computing it for the first of them."""
         if row["reason"] not in self._by_reason:
             self._by_reason[row["reason"]] = compute()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from ...certificates.knapsacks.claims import InvalidCertificate
 from ...certificates.node_choice.verifier import ChoiceVerifier, cost_of
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from ...models.certificate import Premises
     from ...models.snapshot import Snapshot
 
-Answer = TypeVar("Answer", Rebalance, Provision, Consolidation)
 
 _SHARE: Final = 0.05  # of the time limit; the second opinion has as much
 _MAX_SECONDS: Final = 2.0
@@ -32,7 +31,7 @@ _SECONDS_PER_POD: Final = 3e-4
 _SECONDS_PER_OFFER: Final = 3e-3
 
 
-def with_certificates(
+def with_certificates[Answer: (Rebalance, Provision, Consolidation)](
     answer: Answer,
     snapshot: Snapshot,
     premises: Premises,

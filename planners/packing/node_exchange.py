@@ -299,7 +299,7 @@ class _Proposals:
         search, node = self._search, self.layout.nodes[position]
         nearby = np.ones(len(self._prices), dtype=np.bool_)
         if len(classes := self._classes_on[position]):
-            nearby &= self._feasible_nodes(self._random.choice(classes))
+            nearby &= self._feasible_nodes(int(self._random.choice(classes)))
         if search.has_zonal_rules and self._random.random() < _WITHIN_ZONE:
             nearby &= search.zones == search.zones[node]
         nearby[node] = True  # a running pod may be on a node that it could not enter now

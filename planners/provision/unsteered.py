@@ -114,7 +114,8 @@ class UnsteeredSearch:
             )
             hurried = self._deadline.remaining < _MANY_TRIALS * self._seconds
             factor *= 4 if hurried else 2
-            max_factor = 1 + supply.n_pods // max(unplaced_by_class.sum(), 1)  # enough for all pending pods
+            # This is enough for all pending pods.
+            max_factor = 1 + supply.n_pods // max(int(unplaced_by_class.sum()), 1)
             pods = unplaced_by_class * min(factor, max_factor)
             added = self._covering.additional_nodes(trial.counts, pods, allowed)
             if not added:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
@@ -13,12 +13,11 @@ if TYPE_CHECKING:
     from .limits import PurchaseLimits
     from .trial import Counts, ProvisioningProblem
 
-T = TypeVar("T")
 
 _MAX_TRIALS: Final = 8
 
 
-def with_fewest_exposed(
+def with_fewest_exposed[T](
     best: T,
     limits: PurchaseLimits,
     describe: Callable[[T], tuple[Counts, Exposure]],

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 from itertools import compress
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
 from ...models.plan import Stats, Tier
@@ -61,7 +61,7 @@ if TYPE_CHECKING:
     from ...solver.options import ProgressCallback
     from .state import MoveState
 
-ExecutionBuilder: TypeAlias = (
+type ExecutionBuilder = (
     "Callable[[Rebalance, Snapshot, MoveCluster, SolveOptions, Timetable], Execution | None]"
 )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Final, get_args
 
 from pydantic import BaseModel
 
@@ -19,13 +19,12 @@ if TYPE_CHECKING:
     from ...models.pending import Fact, Fix
     from ...models.results.suggest import Suggestion
 
-T = TypeVar("T")
 
 _RULE_BY_KIND: Final = {TOLERATION: "taint", ROLLOUT: "short-group"}
 """For some kinds of steps, the rule whose remedy they carry out."""
 
 
-def worded(part: T) -> T:
+def worded[T](part: T) -> T:
     """Return a document, or a part of one, with the sentence and remedy of each fact. Stored words stay."""
     value: Any = part
     if isinstance(part, tuple):

@@ -1,15 +1,13 @@
 """Write result documents in JSON and YAML, and validate those that were read."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 from pydantic import BaseModel, ValidationError
 
 from ...models.errors import InputError
 from .yaml_text import yaml_text
-
-_Model = TypeVar("_Model", bound=BaseModel)
 
 
 def as_json(document: Mapping[str, Any] | Sequence[Any], *, compact: bool = False) -> str:
@@ -27,7 +25,7 @@ def as_yaml(document: Mapping[str, Any] | Sequence[Any]) -> str:
     return "---\n" + yaml_text(json_value, allow_unicode=True, width=110)
 
 
-def validated(name: str, command: str, model: type[_Model], document: object) -> _Model:
+def validated[Model: BaseModel](name: str, command: str, model: type[Model], document: object) -> Model:
     """Return a command's output as its model, or raise an InputError that names the first bad field."""
     try:
         return model.model_validate(document)

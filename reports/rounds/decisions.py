@@ -1,7 +1,7 @@
 """List a plan's decisions pod by pod: bindings, nominations, victims, fallbacks and pending pods."""
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from ...models.pending import PendingCause
 from ...models.plan import (
@@ -24,8 +24,6 @@ from ..terminal.text import count
 from ..terminal.view import View
 from ..terminal.workloads import by_workload, workload_of
 
-D = TypeVar("D", Binding, Nomination, Eviction, Fallback, ProtectedVictim, ReliantPod, Unschedulable)
-
 PROTECTIONS: Final[dict[Protection, str]] = {
     "static": "protected: static pod, which the kubelet restarts at once",
     "daemonSet": "protected: DaemonSet pod, which returns to the same node",
@@ -36,7 +34,7 @@ PROTECTIONS: Final[dict[Protection, str]] = {
 """The warning for each kind of protected victim."""
 
 
-def _listing(
+def _listing[D: (Binding, Nomination, Eviction, Fallback, ProtectedVictim, ReliantPod, Unschedulable)](
     title: str,
     decisions: Sequence[D],
     describe: Callable[[D], str],

@@ -75,7 +75,7 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
     return Group(*parts, *closing_lines(_next_step(plan, view), view))
 
 
-def _summaries(plan: Plan, view: View) -> "list[Summary]":
+def _summaries(plan: Plan, view: View) -> list[Summary]:
     from .workload_tables import WorkloadTables
 
     return WorkloadTables(plan, view).all()

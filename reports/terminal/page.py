@@ -61,7 +61,7 @@ class Page(Console):
         self.spare_lines: int | None = SCREEN_LINES
 
     @staticmethod
-    def of(target: Console) -> "Page":
+    def of(target: Console) -> Page:
         """Return a page itself, and for another console a page of its width with the default layout."""
         return target if isinstance(target, Page) else Page(Layout(), width=target.width, force_terminal=True)
 

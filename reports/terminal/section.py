@@ -138,7 +138,7 @@ class Section:
         return rows, f"and {hidden} more {self.plural_noun} ({_SHOW_ALL_HINT})"
 
     @cached_property
-    def _losses_and_others(self) -> list["Section"]:
+    def _losses_and_others(self) -> list[Section]:
         """A table of the rows with a loss, and one of the others; empty unless there are both."""
         has_loss = [any(isinstance(cell, Loss) and cell for cell in row) for row in self.rows]
         masks = (has_loss, [not each for each in has_loss]) if len(set(has_loss)) > 1 else ()

@@ -61,7 +61,7 @@ class Summary:
     noun: str = "workload"
     optional: Sequence[str] = ()
 
-    def as_minor(self) -> "Summary":
+    def as_minor(self) -> Summary:
         """Return the table in a form that appears only if lines are left."""
         return replace(self, rows=[row._replace(rank=Rank.MINOR) for row in self.rows])
 

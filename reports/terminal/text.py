@@ -2,9 +2,7 @@
 
 import re
 from collections.abc import Iterable, Sequence
-from typing import Final, Protocol, TypeVar
-
-T = TypeVar("T")
+from typing import Final, Protocol
 
 _MAX_ITEMS: Final = 8
 
@@ -25,7 +23,7 @@ def listed(items: Iterable[str], limit: int = 6) -> str:
     return ", ".join(names[: limit - 1]) + f" and {len(names) - limit + 1} more"
 
 
-def truncate(rows: Sequence[T], limit: int) -> tuple[Sequence[T], int]:
+def truncate[T](rows: Sequence[T], limit: int) -> tuple[Sequence[T], int]:
     """Return the first rows and the number omitted.
 
     A single excess row is kept, since the line that counts it would take as much space.

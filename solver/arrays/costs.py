@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from functools import cache, partial
 from itertools import compress
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from ...encoders.eviction import eviction_limits, violable_budgets
 from ...encoders.quota_rows import quota_rows
@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
 FORBIDDEN_TIER: Final = 0
 
-Cost: TypeAlias = tuple[tuple[int, int], ...]
+type Cost = tuple[tuple[int, int], ...]
 """Pairs of a tier's position and an amount."""
 
 _FORBIDDEN_COST: Final[Cost] = ((FORBIDDEN_TIER, 1),)
 
-_LevelOf: TypeAlias = "Callable[[int, int | None], int | None]"
+type _LevelOf = "Callable[[int, int | None], int | None]"
 """Gives an eviction's level from the victim's priority, and from its guard if it violates a PDB."""
 
 

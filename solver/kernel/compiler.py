@@ -16,7 +16,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from itertools import takewhile
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -65,10 +65,10 @@ if TYPE_CHECKING:
 
     from ...runtime.deadline import Deadline
 
-Kernel: TypeAlias = Callable[..., int]
+type Kernel = Callable[..., int]
 """The `run_task` of `search` or of `relaxation`."""
 
-Source: TypeAlias = "ModuleType | Callable[..., Any]"
+type Source = "ModuleType | Callable[..., Any]"
 """What is compiled and cached as a whole: the entry module of a kernel, or a single loop."""
 
 NOT_COMPILABLE: Final = "Numba is disabled or cannot be imported, so the search was not compiled"

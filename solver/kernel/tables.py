@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -10,14 +10,14 @@ from numpy.typing import ArrayLike, NDArray
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-IntVector: TypeAlias = NDArray[np.int64]
-IntMatrix: TypeAlias = NDArray[np.int64]
-SmallMatrix: TypeAlias = NDArray[np.int32]  # 32-bit entries, to save memory
-IndexVector: TypeAlias = NDArray[np.uint32]  # unsigned, which spares Numba its test for negative indices
-FloatVector: TypeAlias = NDArray[np.float64]
-FloatMatrix: TypeAlias = NDArray[np.float64]
-BoolVector: TypeAlias = NDArray[np.bool_]
-BoolMatrix: TypeAlias = NDArray[np.bool_]
+type IntVector = NDArray[np.int64]
+type IntMatrix = NDArray[np.int64]
+type SmallMatrix = NDArray[np.int32]  # 32-bit entries, to save memory
+type IndexVector = NDArray[np.uint32]  # unsigned, which spares Numba its test for negative indices
+type FloatVector = NDArray[np.float64]
+type FloatMatrix = NDArray[np.float64]
+type BoolVector = NDArray[np.bool_]
+type BoolMatrix = NDArray[np.bool_]
 
 
 class Lists(NamedTuple):
@@ -32,7 +32,7 @@ class Lists(NamedTuple):
         return values
 
 
-RowLists: TypeAlias = Lists
+type RowLists = Lists
 """Lists of rows: `values` has two dimensions."""
 
 

@@ -124,7 +124,7 @@ class LargeNeighbourhoodSearch:
         """The current solution, by class and node."""
         return self.variable_index.solution(self.point)
 
-    def run(self, deadline: Deadline) -> Generator[bool, None, None]:
+    def run(self, deadline: Deadline) -> Generator[bool]:
         """Take steps; yield after each whether it improved the plan. Closing it stops the running steps."""
         # Only rows can tell whether the changes of two steps are compatible.
         workers = 1 if self._model.context.nonlinear_rules else self._options.workers

@@ -283,7 +283,7 @@ class Master(ABC):
         prices, sizes = self.prices.copy(), self.multiplicity
         self.prices[:] = self._arrays.multiplier
         n_columns = len(self._arrays.new_weight) - len(sizes)  # each block gets its share, rounded up
-        repeats = np.minimum(sizes, np.ceil(n_columns * sizes / max(sizes.sum(), 1)).astype(np.int64))
+        repeats = np.minimum(sizes, np.ceil(n_columns * sizes / max(int(sizes.sum()), 1)).astype(np.int64))
         blocks = random.permutation(np.repeat(np.arange(len(sizes)), repeats))
         self._generate(blocks, effort, deadline, tasks.IMPROVE)
         self.prices[:] = prices

@@ -239,8 +239,8 @@ class PatternMaster(Master):
         amounts = np.where(rows < classes.start, m.entry_value[:end], -m.entry_value[:end])
         # The entries by which a column uses up something that other columns need too.
         taken = (amounts > 0) & (rows >= self._first_coupling_row)
-        available = np.bincount(rows[taken], (amounts * columns.weight[column])[taken], len(self.row_limits))
-        available = np.ceil(np.maximum(available + self._slack, self.row_limits) - _USAGE_TOLERANCE).astype(
+        used = np.bincount(rows[taken], (amounts * columns.weight[column])[taken], len(self.row_limits))
+        available = np.ceil(np.maximum(used + self._slack, self.row_limits) - _USAGE_TOLERANCE).astype(
             np.int64
         )
         available[classes] = self.upper[: self._n_pending]

@@ -209,7 +209,7 @@ class PlanChanges:
 
     def _related_nodes(self, priced: _PricedPlan, is_frozen: Bools) -> Ints:
         """Return a wasteful node and a promising one, and then others; mostly those that suit one pod."""
-        program, weights = self._program, priced.weights(self._random.choice((1, 2)))
+        program, weights = self._program, priced.weights(int(self._random.choice((1, 2))))
         first = self._sample(weights)[:1]
         pods = priced.patterns.select(first).pattern[:, 0]
         pods = pods[(pods < program.n_pending) & ~is_frozen[pods]]

@@ -20,7 +20,7 @@ from __future__ import annotations
 import math
 from dataclasses import replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -43,7 +43,6 @@ if TYPE_CHECKING:
     from .master import DualBound, Master
     from .plan_changes import PlanChanges
 
-_Form = TypeVar("_Form", LinearMaster, PatternMaster)
 
 # Iterations without progress after which the linear form hands over to patterns, and those stop.
 _PATIENCE: Final = 4
@@ -306,7 +305,9 @@ class NodeRelaxation:
 
         return PlanChanges(self.integer_programs)
 
-    def _new_master(self, form: type[_Form], given: Sequence[int], start: Assignment) -> _Form:
+    def _new_master[Form: (LinearMaster, PatternMaster)](
+        self, form: type[Form], given: Sequence[int], start: Assignment
+    ) -> Form:
         seed = int(self._random.integers(2**32))
         return form(self.program, given, self._kernel, seed, counts_of(self.model, self.program, start))
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ...models.lazy_dataclass import dataclass
 from ...outcomes.measures.running_gangs import broken_gangs
@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ...framework.state.state import State
     from ...outcomes.objective import ObjectiveVector
     from ...outcomes.outcome import Outcome
-
-T = TypeVar("T")
 
 
 @dataclass
@@ -66,7 +64,7 @@ class EditablePlan:
         return len(broken_gangs(self.cluster, outcome.placed, outcome.victims))
 
 
-def apply_by_bisection(
+def apply_by_bisection[T](
     edits: Sequence[T], apply: Callable[[Sequence[T]], bool], deadline: Deadline = NEVER
 ) -> list[T]:
     """Apply edits in one batch, bisecting a batch that fails; return the edits that were not applied."""

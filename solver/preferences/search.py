@@ -7,7 +7,7 @@ the search starts again without the pods that were rejected.
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ..kernel.tables import IntMatrix
     from .terms import PreferenceTerms
 
-Verifier: TypeAlias = "Callable[[Assignment], Collection[int] | None]"
+type Verifier = "Callable[[Assignment], Collection[int] | None]"
 """Adopts a placement and returns None; or refuses it, and returns the items at fault if it knows them."""
 
 SEARCH_SHARE: Final = 0.35

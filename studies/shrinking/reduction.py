@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import hashlib
 from random import Random
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from .cases import Case, Identity, Manifest, Rule
     from .contest import Contest, Loss
 
-Part = TypeVar("Part")
 
 _SAMPLES_PER_SIZE: Final = 6
 _FEW_PODS: Final = 6
@@ -138,7 +137,7 @@ class Reduction:
             ],
         )
 
-    def _remove(self, name: str, parts: list[Part], case_without: Callable[[list[Part]], Case]) -> None:
+    def _remove[Part](self, name: str, parts: list[Part], case_without: Callable[[list[Part]], Case]) -> None:
         self._pass, size = name, len(parts)
         while size:
             start = 0

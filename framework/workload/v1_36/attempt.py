@@ -27,14 +27,14 @@ if TYPE_CHECKING:
     from ...state.state import State
 
 
-def with_members_in_flight(state: "State", info: PodGroupInfo) -> "State":
+def with_members_in_flight(state: State, info: PodGroupInfo) -> State:
     """Return a copy of a state in which the group's members are in flight."""
     trial = state.copy()
     trial.set_in_flight((*info.pods, *info.group.deleted))
     return trial
 
 
-def nominees_displaced_by(state: "State", cycle: Cycle, in_flight: Collection[int] = ()) -> list[int]:
+def nominees_displaced_by(state: State, cycle: Cycle, in_flight: Collection[int] = ()) -> list[int]:
     """Return the lower-priority pods that lose their nomination to a preempting member's node.
 
     Parameters
@@ -55,10 +55,10 @@ def nominees_displaced_by(state: "State", cycle: Cycle, in_flight: Collection[in
 
 def group_fits(
     variant: WorkloadCycleVariant,
-    trial: "State",
+    trial: State,
     info: PodGroupInfo,
     placement: Placement,
-    pdb_tracker: "PdbTracker",
+    pdb_tracker: PdbTracker,
     *,
     error_free: bool,
 ) -> bool:
@@ -89,7 +89,7 @@ def group_fits(
     return permitted
 
 
-def group_cannot_end_in_error(variant: WorkloadCycleVariant, trial: "State", info: PodGroupInfo) -> bool:
+def group_cannot_end_in_error(variant: WorkloadCycleVariant, trial: State, info: PodGroupInfo) -> bool:
     """Whether no member's cycle can end in an error, wherever pods are."""
     index = device_index(variant.cluster)
     return all(

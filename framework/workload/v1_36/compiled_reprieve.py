@@ -39,7 +39,7 @@ class CompiledReprieve(NamedTuple):
 
 
 def reprieve_by_loop(
-    variant: "V1_36", trial: "State", info: PodGroupInfo, kinds: Sequence[Kind], order: "ReprieveOrder"
+    variant: V1_36, trial: State, info: PodGroupInfo, kinds: Sequence[Kind], order: ReprieveOrder
 ) -> CompiledReprieve | None:
     """Reprieve the units without changing `trial`; None if the loop is missing or cannot decide."""
     cluster, samples = trial.cluster, [kind.pods[0] for kind in kinds]
@@ -90,7 +90,7 @@ def reprieve_by_loop(
     return CompiledReprieve(result == loop.FITS, victims)
 
 
-def _views(trial: "State", kind_of: dict[int, int]) -> dict[int, "ClassView"]:
+def _views(trial: State, kind_of: dict[int, int]) -> dict[int, ClassView]:
     """Return the view of each kind of some members; none unless resources and static scores rank them all."""
     views: dict[int, ClassView] = {}
     for i, kind in kind_of.items():
@@ -102,9 +102,7 @@ def _views(trial: "State", kind_of: dict[int, int]) -> dict[int, "ClassView"]:
     return views
 
 
-def _raw_scores(
-    trial: "State", views: dict[int, "ClassView"], samples: Sequence[int], kind_table: Any
-) -> Any:
+def _raw_scores(trial: State, views: dict[int, ClassView], samples: Sequence[int], kind_table: Any) -> Any:
     """Return the raw scores of the relative scorers, and enter their weights in `kind_table`."""
     cluster = trial.cluster
     scores = np.zeros((len(kind_table), len(_RELATIVE_SCORERS), cluster.n_nodes), dtype=np.int64)
@@ -117,7 +115,7 @@ def _raw_scores(
     return scores.reshape(-1, cluster.n_nodes)
 
 
-def _scoring(views: dict[int, "ClassView"], kind_table: Any, n_nodes: int) -> tuple[Any, ...]:
+def _scoring(views: dict[int, ClassView], kind_table: Any, n_nodes: int) -> tuple[Any, ...]:
     """Return the loop's arguments from `static_ranks` on, and enter the scorers' rows in `kind_table`."""
     static_ranks = np.zeros((len(kind_table), n_nodes), dtype=np.int64)
     rankings = []

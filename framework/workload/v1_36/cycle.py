@@ -36,9 +36,7 @@ if TYPE_CHECKING:
     from .variant import V1_36
 
 
-def try_group(
-    variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
-) -> GroupCycleResult:
+def try_group(variant: V1_36, state: State, info: PodGroupInfo, pdb_tracker: PdbTracker) -> GroupCycleResult:
     """Try to place a group of which at least one member is to be placed; changes nothing."""
     placements = variant.generate(state, info, np.ones(variant.cluster.n_nodes, dtype=np.bool_))
     if isinstance(placements, Status):
@@ -75,7 +73,7 @@ def try_group(
     return _preempt(GroupCycleResult(variant, chosen, reason, tried=outcomes), state, pdb_tracker)
 
 
-def _preempt(failed: GroupCycleResult, state: "State", pdb_tracker: "PdbTracker") -> GroupCycleResult:
+def _preempt(failed: GroupCycleResult, state: State, pdb_tracker: PdbTracker) -> GroupCycleResult:
     """Return the outcome of a group that fits no placement, after group preemption if that is enabled."""
     if not failed.variant.preempts_as_one:
         return failed

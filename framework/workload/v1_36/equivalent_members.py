@@ -34,11 +34,11 @@ class EquivalentMembers:
 
     def __init__(
         self,
-        variant: "V1_36",
-        trial: "State",
+        variant: V1_36,
+        trial: State,
         info: PodGroupInfo,
         kinds: Sequence[Kind],
-        pdb_tracker: "PdbTracker",
+        pdb_tracker: PdbTracker,
         group_fits: Callable[[], bool],
     ) -> None:
         self._variant, self._trial, self._info, self._kinds = variant, trial, info, kinds

@@ -66,7 +66,7 @@ class GroupCycleResult(GroupCycle):
 
     # -- the members --
 
-    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[MemberOutcome]:
+    def members(self, state: State, pdb_tracker: PdbTracker) -> Iterator[MemberOutcome]:
         """Yield the outcome for each pod, in the order in which they were tried."""
         group, placement = self.info.group.key, self.attempt.placement.name
         for cycle, message in self._replay(self.attempt, state, pdb_tracker):
@@ -83,7 +83,7 @@ class GroupCycleResult(GroupCycle):
         return [*cycles, *(self._untried(i) for i in self.info.pods[len(cycles) :])]
 
     def _replay(
-        self, attempt: PlacementAttempt, state: "State", pdb_tracker: "PdbTracker"
+        self, attempt: PlacementAttempt, state: State, pdb_tracker: PdbTracker
     ) -> Iterator[tuple[Cycle, str]]:
         return replay_members(self.variant, with_members_in_flight(state, self.info), attempt, pdb_tracker)
 
@@ -108,7 +108,7 @@ class GroupCycleResult(GroupCycle):
         error = self.rejection_reason if self.error else ""
         return Cycle(i, error=error, keeps_nomination=not self.error)
 
-    def apply_to(self, state: "State", pdb_tracker: "PdbTracker") -> Mapping[int, Sequence[int]]:
+    def apply_to(self, state: State, pdb_tracker: PdbTracker) -> Mapping[int, Sequence[int]]:
         """Apply the outcome; victims terminate even if the group is not placed after all.
 
         Return the pods that lost a nomination, by the member that displaced them. A displaced member ends
@@ -131,7 +131,7 @@ class GroupCycleResult(GroupCycle):
 
     # -- the group's entry in a trace --
 
-    def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
+    def document(self, state: State, pdb_tracker: PdbTracker) -> dict[str, Any] | None:
         """Describe every placement that was tried, with the members' nodes in it."""
         cluster = self.variant.cluster
         # Members that preempt one by one wait on nodes of the chosen placement. Group preemption has none.
@@ -148,7 +148,7 @@ class GroupCycleResult(GroupCycle):
             }
         return {**document, "victims": [cluster.pods[j].key for j in self._group_victims]}
 
-    def _placements(self, state: "State", pdb_tracker: "PdbTracker") -> list[dict[str, Any]]:
+    def _placements(self, state: State, pdb_tracker: PdbTracker) -> list[dict[str, Any]]:
         """Return each placement's trace entry, with scores if several were feasible."""
         documents = {attempt: self._with_members(attempt, state, pdb_tracker) for attempt in self.tried}
         feasible = [attempt for attempt in self.tried if attempt.feasible]
@@ -160,7 +160,7 @@ class GroupCycleResult(GroupCycle):
         return list(documents.values())
 
     def _with_members(
-        self, attempt: PlacementAttempt, state: "State", pdb_tracker: "PdbTracker"
+        self, attempt: PlacementAttempt, state: State, pdb_tracker: PdbTracker
     ) -> dict[str, Any]:
         """Describe an attempt, with each member's message and Permit's verdict on it."""
         replayed = list(self._replay(attempt, state, pdb_tracker))

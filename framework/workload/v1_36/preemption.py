@@ -77,7 +77,7 @@ class PreemptionResult:
 
 
 def find_victims(
-    variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
+    variant: V1_36, state: State, info: PodGroupInfo, pdb_tracker: PdbTracker
 ) -> PreemptionResult:
     """Search for victims whose eviction lets the group fit, without changing the state."""
     cluster = variant.cluster
@@ -130,7 +130,7 @@ def find_victims(
     return _evicting(victims, order, pdb_tracker)
 
 
-def _evicting(victims: tuple[int, ...], order: ReprieveOrder, pdb_tracker: "PdbTracker") -> PreemptionResult:
+def _evicting(victims: tuple[int, ...], order: ReprieveOrder, pdb_tracker: PdbTracker) -> PreemptionResult:
     """Return the result for a group that fits without its victims."""
     tries = 1 + len(order.lower.units)  # once without all units, then once for each
     if not pdb_tracker.within_limits(victims):
@@ -139,8 +139,8 @@ def _evicting(victims: tuple[int, ...], order: ReprieveOrder, pdb_tracker: "PdbT
 
 
 def _nodes_that_matter(
-    variant: "V1_36", trial: "State", info: PodGroupInfo, kinds: Sequence[Kind]
-) -> "Bools | None":
+    variant: V1_36, trial: State, info: PodGroupInfo, kinds: Sequence[Kind]
+) -> Bools | None:
     """Return the members' possible nodes, if a running pod affects the group only there; otherwise None."""
     cluster, members = variant.cluster, [pods[0] for pods in info.pod_sets]
     points = (plugins for i in members for plugins in cluster.profile(i).points.values())
@@ -158,7 +158,7 @@ def _nodes_that_matter(
     return reduce(np.logical_or, (framework_for(cluster, i).statically_passing(i) for i in members))
 
 
-def _why_ineligible(variant: "V1_36", state: "State", info: PodGroupInfo) -> str:
+def _why_ineligible(variant: V1_36, state: State, info: PodGroupInfo) -> str:
     """Return why a group may not preempt; empty if it may."""
     cluster = variant.cluster
     if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:

@@ -32,18 +32,18 @@ class UnitArrays(NamedTuple):
     `positions` are those in `Evictable.units`, and `ends` says where each unit ends in `pods` and `nodes`.
     """
 
-    positions: "Ints"
-    ends: "Ints"
-    pods: "Ints"
-    nodes: "Ints"
+    positions: Ints
+    ends: Ints
+    pods: Ints
+    nodes: Ints
     totals: NominatedUsage
-    nonzero: "Ints"
+    nonzero: Ints
 
 
 class ReprieveOrder:
     """The units below a priority, and the positions of those that are reprieved first (`violating`)."""
 
-    def __init__(self, state: "State", priority: int, pdb_tracker: "PdbTracker") -> None:
+    def __init__(self, state: State, priority: int, pdb_tracker: PdbTracker) -> None:
         self._cluster, self._node_of = state.cluster, state.node_of.copy()
         self.lower = Evictable(state, units_of(state.cluster, state, priority), priority, pdb_tracker)
         self.violating = breaking(self.lower.units, pdb_tracker)
@@ -63,7 +63,7 @@ class ReprieveOrder:
         return UnitArrays(np.array([-1, *positions]), ends, pods, nodes, totals, nonzero)
 
 
-def units_of(cluster: "Cluster", state: "State", below: float = inf) -> list[VictimUnit]:
+def units_of(cluster: Cluster, state: State, below: float = inf) -> list[VictimUnit]:
     """Return the units on nodes that are below a priority: the most important first, then in input order.
 
     A whole group has its own priority, 0 if it states none, and starts when its first pod does; its pods are
@@ -87,7 +87,7 @@ def units_of(cluster: "Cluster", state: "State", below: float = inf) -> list[Vic
 
 
 @cached(Dependency.STRUCTURE | Dependency.START_TIMES, any_queue=True)
-def _single_units(cluster: "Cluster") -> tuple[list[VictimUnit], "Ints"]:
+def _single_units(cluster: Cluster) -> tuple[list[VictimUnit], Ints]:
     """Return the units of the pods that are evicted by themselves, most important first, and these pods."""
     pods = ((info, group_of(cluster, info.index)) for info in cluster.pods)
     units = [
@@ -99,11 +99,11 @@ def _single_units(cluster: "Cluster") -> tuple[list[VictimUnit], "Ints"]:
     return units, np.array([unit.pods[0] for unit in units], dtype=np.int64)
 
 
-def _unit(cluster: "Cluster", pods: Sequence[int], priority: int, group: Group | None) -> VictimUnit:
+def _unit(cluster: Cluster, pods: Sequence[int], priority: int, group: Group | None) -> VictimUnit:
     return VictimUnit(tuple(pods), priority, grouped=group is not None, start=cluster.pods[pods[0]].start)
 
 
-def breaking(units: Sequence[VictimUnit], pdb_tracker: "PdbTracker") -> frozenset[int]:
+def breaking(units: Sequence[VictimUnit], pdb_tracker: PdbTracker) -> frozenset[int]:
     """Return the indices of the units whose eviction would violate a PDB if all were evicted in order.
 
     As upstream, charging stops at a pod's first exhausted PDB, and a unit's later pods are then not charged.
@@ -118,7 +118,7 @@ def breaking(units: Sequence[VictimUnit], pdb_tracker: "PdbTracker") -> frozense
     return frozenset(violating)
 
 
-def _breaks(pdb_tracker: "PdbTracker", remaining: list[int], j: int) -> bool:
+def _breaks(pdb_tracker: PdbTracker, remaining: list[int], j: int) -> bool:
     """Charge pod j to its budgets (`remaining`, modified); return whether one of them is exhausted."""
     for b in pdb_tracker.budgets_to_charge(j):
         if remaining[b] <= 0:

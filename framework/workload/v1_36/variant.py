@@ -44,7 +44,7 @@ class V1_36(WorkloadCycleVariant):
     cycle: ClassVar[workload_cycles.WorkloadCycle] = workload_cycles.V1_36
     tries_all_members: ClassVar[bool] = True
 
-    def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer]) -> None:
+    def __init__(self, cluster: Cluster, scorers: Sequence[PlacementScorer]) -> None:
         super().__init__(cluster, (_Generator(cluster), *scorers))
         # Whether placements are generated from topology keys, and whether the group preempts as a whole.
         self.generates_placements = cluster.gates.enabled("TopologyAwareWorkloadScheduling")
@@ -54,9 +54,7 @@ class V1_36(WorkloadCycleVariant):
         """Return why a placement is not feasible, which has no details in 1.36; empty if it is."""
         return UNSCHEDULABLE if super().why_infeasible(info, scheduled, remaining) else ""
 
-    def post_filter(
-        self, trial: "State", info: PodGroupInfo, cycle: Cycle, pdb_tracker: "PdbTracker"
-    ) -> None:
+    def post_filter(self, trial: State, info: PodGroupInfo, cycle: Cycle, pdb_tracker: PdbTracker) -> None:
         """Let a member free a claim or look for its own victims."""
         framework = framework_for(self.cluster, cycle.pod)
         is_unrestricted = cycle.considered_nodes is None or cycle.considered_nodes.all()
@@ -66,7 +64,7 @@ class V1_36(WorkloadCycleVariant):
             cycle.allocations = framework.reserve(trial, cycle.pod, cycle.node)
             pdb_tracker.count_evictions(cycle.victims)
 
-    def assume(self, trial: "State", cycle: Cycle) -> None:
+    def assume(self, trial: State, cycle: Cycle) -> None:
         """Place a member beside its victims. It keeps its own nomination."""
         for j in nominees_displaced_by(trial, cycle):
             trial.withdraw_nomination(j)

@@ -25,7 +25,6 @@ from .claim import ClaimVariables
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
-    from typing import TypeAlias
 
     from ortools.sat.python import cp_model
 
@@ -37,8 +36,8 @@ if TYPE_CHECKING:
     from .model import BooleanModel, Linear
 
     # The key of a shared counter, and the amounts of it that devices consume.
-    CounterKey: TypeAlias = tuple[str, ...]
-    Consumers: TypeAlias = list[tuple[Fraction, Id]]
+    type CounterKey = tuple[str, ...]
+    type Consumers = list[tuple[Fraction, Id]]
 
 
 def add_devices(booleans: BooleanModel) -> list[ClaimVariables]:

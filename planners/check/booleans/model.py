@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from functools import reduce
 from math import gcd, lcm
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal
 
 from ortools.sat.python import cp_model
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ....framework.index.cluster import Cluster
 
-Linear: TypeAlias = "cp_model.LinearExpr | int"
+type Linear = "cp_model.LinearExpr | int"
 
 MAX_CHOICES = 100_000
 """Rounds with more pod-node or claim-device pairs are not checked."""
