@@ -17,7 +17,7 @@ import numpy as np
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached, recently_used
 from ..loops.active import Loops, loops_for
-from ..loops.dry_runs import MAX_RESOURCES
+from ..loops.dry_runs import EARLINESS, MAX_RESOURCES, WEIGHT
 from ..plugins.base import NodeCapacity
 from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
 from ..state.free_capacity import POD_SLOTS
@@ -98,7 +98,7 @@ class CapacityDryRuns:
         self._table = table = dry_run_table(inputs)
         table.update(inputs, nodes)
         self.fits: Bools = table.fits.take(nodes)
-        self.helps: Bools = np.logical_and(self.fits, table.costs[_COUNT].take(nodes))
+        self.helps: Bools = self.fits & (table.costs[_COUNT].take(nodes) != 0)
         self.is_compliant: Bools = self.helps & (table.costs[_VIOLATIONS].take(nodes) == 0)
 
     def cheapest(self, positions: Ints) -> Candidate:
@@ -122,7 +122,7 @@ class DryRunTable:
     costs : int64[5, N]
         Numbers that order the nodes as the fields of `CandidateCost` do, without the node's name.
     evicts : bool[N, D]
-        Which pods of each node's row in `PotentialVictims.pods` are victims.
+        Which pods of each node's row in `PotentialVictims.pods` are victims, once it has had a dry run.
     last_node : int
         The highest node of the last dry runs, or -1.
     """
@@ -136,7 +136,7 @@ class DryRunTable:
         self._inputs[_VERSION] = -1
         self.fits: Bools = np.empty(n_nodes, dtype=np.bool_)
         self.costs: Ints = np.empty((5, n_nodes), dtype=np.int64)
-        self.evicts: Bools = np.empty((n_nodes, 0), dtype=np.bool_)
+        self.evicts: Bools = np.empty((n_nodes, inputs.victims.pods.shape[1]), dtype=np.bool_)
         self.last_node = -1
 
     def update(self, inputs: DryRunInputs, nodes: Ints) -> None:
@@ -181,9 +181,7 @@ class DryRunTable:
             victims.pods,
             victims.sizes,
             victims.n_compliant,
-            cluster.usage,
-            _weights(cluster),
-            _earliness(cluster),
+            _pod_table(cluster),
             self._inputs,
             self.fits,
             self.costs,
@@ -206,14 +204,14 @@ class DryRunTable:
             amounts[:, 0][is_forced] = _NEVER_FITS
         evicts = _reprieve(amounts, spare)
         is_violating = np.arange(len(pods))[:, None] >= victims.n_compliant[nodes]
-        weights = _weights(cluster).take(pods) & evicts
+        weights = _pod_table(cluster)[pods, WEIGHT] & evicts
         self.fits[nodes] = fits
         costs = (
             -np.add.reduce(evicts * is_violating),
             np.maximum.reduce(weights),
             np.add.reduce(weights),
             -np.add.reduce(evicts),
-            np.maximum.reduce(_earliness(cluster).take(pods) & evicts),
+            np.maximum.reduce(_pod_table(cluster)[pods, EARLINESS] & evicts),
         )
         for stored, values in zip(self.costs, costs, strict=True):
             stored[nodes] = values
@@ -294,13 +292,12 @@ def _usage(cluster: Cluster, r: int) -> Ints:
     return np.append(np.ones(len(cluster.pods), dtype=np.int64) if r == POD_SLOTS else cluster.usage[:, r], 0)
 
 
-@cached(Dependency.PODS, any_queue=True)
-def _weights(cluster: Cluster) -> Ints:
-    """Return each pod's priority plus `OFFSET`; int64[P]."""
-    return importance_of(cluster).priorities + OFFSET
-
-
 @cached(Dependency.PODS | Dependency.START_TIMES, any_queue=True)
-def _earliness(cluster: Cluster) -> Ints:
-    """Return a positive number for each pod: the higher its priority and the older it is, the higher."""
-    return len(cluster.pods) + 1 - importance_of(cluster).age_ranks
+def _pod_table(cluster: Cluster) -> Ints:
+    """Return each pod's usage, `WEIGHT` and `EARLINESS`; int64[P, R + 2].
+
+    The weight is the priority plus `OFFSET`. The earliness is positive, and grows with priority and age.
+    """
+    importance = importance_of(cluster)
+    earliness = len(cluster.pods) + 1 - importance.age_ranks
+    return np.ascontiguousarray(np.column_stack((cluster.usage, importance.priorities + OFFSET, earliness)))

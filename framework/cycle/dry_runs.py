@@ -91,10 +91,10 @@ def screen(
                 continue
             special = special | tested
         verdicts, leaving = verdicts_without_victims(framework, state, i, run, tested)
-        rejected = np.logical_and(verdicts, tested)
+        rejected = (verdicts != 0) & tested
         if leaving.size:
             relevant_victims.append(leaving)
-            rejected_now = np.logical_or(rejected_now, run.verdicts)
+            rejected_now = rejected_now | (run.verdicts != 0)
             is_unknown = verdicts == UNKNOWN
             if has_atomic_group is not None:  # a pod may stay with its group, and then satisfy an affinity
                 is_unknown |= has_atomic_group

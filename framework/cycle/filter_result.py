@@ -86,6 +86,7 @@ class StaticResult:
             if np.count_nonzero(rejected := np.logical_and(run.verdicts, self.passed)):
                 self.passed ^= rejected
                 self.rejections.append((run, rejected))
+        self.n_passed = np.count_nonzero(self.passed)
 
 
 class FilterResult:
@@ -102,7 +103,7 @@ class FilterResult:
         In order: every filter, then once more without the nominated pods those that ran with them. The pod
         must pass both ways.
     passed : bool[N]
-        The nodes that passed all `runs`.
+        The nodes that passed all `runs`; read-only.
     """
 
     def __init__(self, cycle: CycleState, state: State, static: StaticResult) -> None:
@@ -110,14 +111,16 @@ class FilterResult:
         self.state = state
         self.static = static
         self.runs = static.runs.copy()
-        self.passed: Bools = static.passed.copy() if cycle.rejected is None else np.zeros_like(static.passed)
+        self.passed: Bools = static.passed if cycle.rejected is None else np.zeros_like(static.passed)
+        self._n_passed = static.n_passed if cycle.rejected is None else 0
         self._rejections = static.rejections.copy()  # with the nodes that no earlier run rejected, if any
 
     def add(self, run: FilterRun) -> None:
         """Add the next filter's verdicts."""
         self.runs.append(run)
-        if np.count_nonzero(rejected := np.logical_and(run.verdicts, self.passed)):
+        if self._n_passed and (n_rejected := np.count_nonzero(rejected := (run.verdicts != 0) & self.passed)):
             self.passed = self.passed ^ rejected
+            self._n_passed -= n_rejected
             self._rejections.append((run, rejected))
 
     @cached_property

@@ -90,9 +90,11 @@ def verdicts_after(
         pods, hosts = np.concatenate((leaving, pods)), np.concatenate((state.node_of[leaving], hosts))
     verdicts = verdicts.copy()
     if len(pods) > _FEW_CHANGES:
-        n_changes = np.bincount(hosts)
-        nodes = n_changes.nonzero()[0]
-        positions = n_changes.astype(np.bool_).cumsum()[hosts] - 1
+        has_change = np.zeros(len(verdicts), dtype=np.bool_)
+        has_change[hosts] = True
+        nodes, position_of = has_change.nonzero()[0], np.empty(len(verdicts), dtype=np.int64)
+        position_of[nodes] = np.arange(len(nodes))
+        positions = position_of[hosts]
         if (in_bulk := plugin.filter_after_changes(data, nodes, pods, positions, signs)) is not None:
             verdicts[nodes] = in_bulk
             return verdicts

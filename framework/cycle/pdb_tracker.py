@@ -12,6 +12,7 @@ count is an upper bound on the plan's violations.
 Source: docs/model.md, "Limits on evictions".
 """
 
+from array import array
 from collections.abc import Callable, Iterable
 from copy import copy
 from dataclasses import field, replace
@@ -108,7 +109,7 @@ class PdbTracker:
 
     Attributes
     ----------
-    allowed : list of int
+    allowed : array of int
         The remaining disruptions of each PDB, by `Budget.index`; never below 0.
     budgets_to_charge : callable
         Returns the PDBs that evicting a pod would charge, or none if it is already charged; shared.
@@ -120,7 +121,7 @@ class PdbTracker:
 
     def __init__(self, cluster: Cluster) -> None:
         self._tracker_number = next(_tracker_numbers)
-        self.allowed = [budget.allowed for budget in budgets(cluster)]
+        self.allowed = array("q", [budget.allowed for budget in budgets(cluster)])  # NumPy copies it quickly
         self._charged_pods: set[int] = set()
         self._charges = _BudgetsToCharge(cluster)
         self.budgets_to_charge: Callable[[int], list[int]] = self._charges.__getitem__

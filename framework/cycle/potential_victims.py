@@ -12,6 +12,7 @@ point in a log of changes.
 """
 
 from collections import defaultdict
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -71,7 +72,8 @@ class PotentialVictims:
         self._pdb_moment: tuple[int, int] | None = None
         self._last_allowed: Ints | None = None
         self._last_charged_pods: frozenset[int] = frozenset()
-        self._nodes_of_budget: defaultdict[int, set[int]] = defaultdict(set)
+        # Budget -> node -> how many potential victims there would charge it.
+        self._charges: defaultdict[int, dict[int, int]] = defaultdict(dict)
         self._lower_on: list[list[int] | None] = [None] * n_nodes  # as of that call; None if not listed yet
         self._pods_on: list[tuple[int, ...]] = [()] * n_nodes  # of any priority, as of that call
         self._usage: Ints = np.zeros((len(cluster.resources) + 1, n_nodes), dtype=np.int64)
@@ -119,12 +121,16 @@ class PotentialVictims:
                 self._usage[POD_SLOTS, n] = self.has_pods[n] = len(lower)
 
     def _follow_pdbs(self, state: State, pdb_tracker: PdbTracker) -> None:
-        """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed."""
+        """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed.
+
+        An allowance does not matter to a node as long as it covers all potential victims there.
+        """
         allowed = np.array(pdb_tracker.allowed, dtype=np.int64)
         charged_pods = pdb_tracker.charged_pods
         if self._last_allowed is not None:
             for budget in np.flatnonzero(allowed != self._last_allowed).tolist():
-                self._is_stale[list(self._nodes_of_budget.pop(budget, ()))] = True
+                lowest = min(allowed.item(budget), self._last_allowed.item(budget))
+                self._is_stale[[n for n, count in self._charges[budget].items() if count > lowest]] = True
             nodes = state.node_of[list(charged_pods ^ self._last_charged_pods)]
             self._is_stale[nodes[nodes >= 0]] = True
         self._pdb_moment = pdb_tracker.moment
@@ -143,7 +149,8 @@ class PotentialVictims:
             pods, n_violating, self.guards[n] = self._in_reprieve_order(state, pdb_tracker, n)
             if (missing := len(pods) - self.pods.shape[1]) > 0:
                 self.pods = np.pad(self.pods, ((0, 0), (0, missing)), constant_values=NO_POD)
-            self.pods[n] = pods[::-1] + [NO_POD] * -missing
+            row = self.pods[n]
+            row[: len(pods)], row[len(pods) :] = pods[::-1], NO_POD
             self.sizes[n] = len(pods)
             self.n_compliant[n] = len(pods) - n_violating
             self.versions[n] += 1
@@ -152,14 +159,20 @@ class PotentialVictims:
     def _in_reprieve_order(self, state: State, pdb_tracker: PdbTracker, n: int) -> tuple[list[int], int, int]:
         """Return a node's evictable pods, how many of the first would violate a PDB, and its `guards`."""
         lower, guard = sorted(self._lower_priority_pods(n), key=self._rank_of), None
-        if pdb_tracker.allowed:
-            for j in lower:
-                for budget in pdb_tracker.budgets_to_charge(j):
-                    self._nodes_of_budget[budget].add(n)
+        counts: dict[int, int] = {}
+        may_violate = False
+        for budget in chain.from_iterable(
+            map(pdb_tracker.budgets_to_charge, lower if pdb_tracker.allowed else ())
+        ):
+            count = self._charges[budget][n] = counts[budget] = counts.get(budget, 0) + 1
+            may_violate |= count > pdb_tracker.allowed[budget]
         if protected_pods := protected(state.cluster, state, lower, self._priority, pdb_tracker):
             lower = [j for j in lower if j not in protected_pods]
             guard = lowest_guard(state.cluster, protected_pods)
-        if violating_pods := violating(state.cluster, state, lower, self._priority, pdb_tracker):
+        violating_pods = (
+            violating(state.cluster, state, lower, self._priority, pdb_tracker) if may_violate else ()
+        )
+        if violating_pods:
             lower.sort(key=lambda j: j not in violating_pods)
         return lower, len(violating_pods), NO_GUARD if guard is None else guard
 

@@ -10,14 +10,18 @@ from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from ..definitions.arrays import Bools, Ints
-    from .types import BoolTable, Table
+    from .types import BoolTable, DenseTable, Table
 
 MAX_RESOURCES: Final = 3
+
+# The last columns of the table of pods.
+WEIGHT: Final = -2
+EARLINESS: Final = -1
 
 
 def update_dry_runs(
     nodes: Ints,
-    free: Table,
+    free: DenseTable,
     demands: Table,
     other_spare: Ints,
     other_usage: Ints,
@@ -26,18 +30,17 @@ def update_dry_runs(
     pods: Table,
     sizes: Ints,
     n_compliant: Ints,
-    usage: Table,
-    weights: Ints,
-    earliness: Ints,
-    inputs: Table,
+    usage: DenseTable,
+    inputs: DenseTable,
     fits: Bools,
-    costs: Table,
+    costs: DenseTable,
     evicts: BoolTable,
 ) -> None:
     """Repeat the dry runs on those of some nodes whose `inputs` have changed, as `DryRunTable.update` does.
 
     `demands` has a row with the index and the amount of each requested resource: one to `MAX_RESOURCES`.
-    `other_spare`, `other_usage` and `forced` are empty if they do not apply.
+    `other_spare`, `other_usage` and `forced` are empty if they do not apply. A pod's row of `usage` ends with
+    its `WEIGHT` and `EARLINESS`, so that all its numbers are close in memory.
     """
     last, has_other = len(demands) - 1, len(other_spare) > 0
     middle = last // 2  # with fewer than three resources, one is tested twice
@@ -76,8 +79,8 @@ def update_dry_runs(
                 continue
             evicts[n, position] = True
             n_violations += position >= n_compliant[n]
-            highest, earliest = max(highest, weights[pod]), max(earliest, earliness[pod])
-            total, n_victims = total + weights[pod], n_victims + 1
+            highest, earliest = max(highest, usage[pod, WEIGHT]), max(earliest, usage[pod, EARLINESS])
+            total, n_victims = total + usage[pod, WEIGHT], n_victims + 1
         costs[0, n], costs[1, n], costs[2, n] = n_violations, highest, total
         costs[3, n], costs[4, n] = n_victims, earliest
 
@@ -94,7 +97,7 @@ def cheapest_node(nodes: Ints, costs: Table, name_ranks: Ints) -> int:
     return best
 
 
-def _store(inputs: Table, row: int, n: int, value: int) -> bool:
+def _store(inputs: DenseTable, row: int, n: int, value: int) -> bool:
     """Store a value; return whether it differs from the previous one."""
     has_changed: bool = inputs[row, n] != value
     inputs[row, n] = value

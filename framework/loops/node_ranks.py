@@ -26,6 +26,9 @@ LEAST_ALLOCATED: Final = 0
 MOST_ALLOCATED: Final = 1
 REQUESTED_TO_CAPACITY_RATIO: Final = 2
 
+_EXACT_AS_FLOAT: Final = 2**46
+"""Below this divisor, a quotient of at most 100 is never rounded up to the next integer."""
+
 
 def rank_nodes(
     nodes: Ints,
@@ -51,7 +54,8 @@ def rank_nodes(
     `shape` is the `shape_table` of the strategy, if it has one. With `scores_change`, the balance is compared
     with that before placing the pod.
     """
-    for n in nodes:
+    for node in nodes:
+        n = max(node, 0)  # `max` spares the compiled loop its tests for negative indices
         passes = static_mask[n] and pod_count[n] < allowed_pods[n]
         k = 0
         while passes and k < len(demands):
@@ -104,7 +108,7 @@ def _fit_score(
     """Return the weighted average of the scores of the resources that node n has."""
     total, total_weight = 0, 0
     for k in range(len(fit)):
-        r = fit[k, RESOURCE]
+        r = max(fit[k, RESOURCE], 0)
         size = allocatable[r, n]
         if size <= 0:
             continue
@@ -119,21 +123,21 @@ def _fit_score(
     divisor = max(total_weight, 1)
     if strategy == REQUESTED_TO_CAPACITY_RATIO:
         return int((2 * total + divisor) / (2 * divisor))
+    if divisor == 2:  # the default weights, which need no division
+        return total >> 1
     return int(total / divisor)  # exact for such small numbers
 
 
 def _percent(part: int, whole: int) -> int:
-    """Return `100 * part // whole`. On many processors, dividing floats and correcting is much faster."""
-    estimate = int(100.0 * part / whole)
-    remainder = 100 * part - estimate * whole
-    return estimate + int(remainder >= whole) - int(remainder < 0)
+    """Return `100 * part // whole`. On many processors, dividing floats is much faster."""
+    return int(100.0 * part / whole) if whole < _EXACT_AS_FLOAT else 100 * part // whole
 
 
 def _evenness(n: int, allocatable: Table, requested: Table, balance: Table, n_pods: int) -> int:
     """Return the balance of node n with the pod (`n_pods` is 1) or without it (0)."""
     count, total, previous, share = 0, 0.0, 0.0, 0.0
     for k in range(len(balance)):
-        r = balance[k, RESOURCE]
+        r = max(balance[k, RESOURCE], 0)
         if allocatable[r, n] > 0:
             previous = share
             share = min((requested[r, n] + n_pods * balance[k, AMOUNT]) / allocatable[r, n], 1.0)

@@ -26,7 +26,7 @@ import numpy as np
 from ...models.kubernetes.config import InterPodAffinityArgs, PluginArgs
 from ...models.lazy_dataclass import dataclass
 from ..definitions import names
-from ..definitions.arrays import Ints
+from ..definitions.arrays import Bools, Ints
 from ..definitions.domains import Domains
 from ..definitions.status import Code, Status
 from ..index.affinity import AffinityTerm
@@ -171,6 +171,13 @@ class InterPodAffinity(DomainFilter, ScorePlugin):
     def filter_all(self, data: _Counts, state: State, i: int) -> Verdicts:
         """Return every node's verdict."""
         return _verdicts(data, slice(None), self.cluster.n_nodes, None)
+
+    def passing(self, data: _Counts, state: State, i: int) -> Bools:
+        """Return the nodes that pass. Most pods have one rule, which needs no verdicts."""
+        rules = data.rules
+        if rules.affinity is None and rules.existing is rules.anti_affinity and len(rules.existing) == 1:
+            return ~rules.existing[0].domains.nodes_of(data.existing[0] > 0)
+        return super().passing(data, state, i)
 
     def filter_after_changes(self, data: _Counts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
         """Filter some nodes as if pods were added to them or removed.
@@ -367,6 +374,8 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
         (_EXISTING, rules.existing, data.existing),
         (_ANTI_AFFINITY, rules.anti_affinity, data.anti_affinity),
     ):
+        if verdict == _EXISTING and rules.existing is rules.anti_affinity:
+            continue  # the next verdict would replace it everywhere
         for rule, counts in zip(repelling, counted, strict=True):
             if added is None:
                 verdicts[rule.domains.nodes_of(counts > 0)[nodes]] = verdict
@@ -386,8 +395,8 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
         else:
             has_match = domains.to_nodes(counts)[nodes] + added_matches > 0
             passes = domains.present[nodes] & (has_match | is_first_of_group)
-        verdicts *= passes  # much faster than assigning through a dense mask
-        verdicts += ~passes  # `_AFFINITY` is 1
+        verdicts *= passes.view(np.uint8)  # much faster than assigning through a dense mask
+        verdicts += (~passes).view(np.uint8)  # `_AFFINITY` is 1
     return verdicts
 
 

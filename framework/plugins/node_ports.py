@@ -80,7 +80,7 @@ class NodePorts(LocalFilter):
 
     def filter_nodes(self, data: _PortConflicts, state: State, i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes."""
-        return (data.conflicts[nodes] > 0).astype(np.uint8)
+        return (data.conflicts[nodes] > 0).view(np.uint8)
 
     def fork(self, data: _PortConflicts, state: State, i: int, n: int) -> _Fork:
         """Return how many pods are in the way on the node."""
@@ -96,7 +96,7 @@ class NodePorts(LocalFilter):
         """Filter some nodes after each of `pods` is added (`by` is 1) or removed (-1) on `nodes[at]`."""
         conflicts = data.conflicts[nodes]
         np.add.at(conflicts, at, by * data.matcher.weights_of(self.cluster.count_class_of[pods]))
-        return (conflicts > 0).astype(np.uint8)
+        return (conflicts > 0).view(np.uint8)
 
     def add(self, fork: _Fork, j: int) -> None:
         """Count pod j."""

@@ -263,6 +263,7 @@ class _GreedyRun:
     def _settle_nominations(self) -> bool:
         """Bind nominated pods that still fit their node; return whether any lost its nomination."""
         lost = False
+        self._state.nominations.forget_totals()
         nominated = {i for i in self._pending if i in self._state.nominated}
         for unit in scheduling_units(
             self._cluster, [i for i in self._pending if i in nominated], is_first_pass=False

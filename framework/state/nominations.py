@@ -47,7 +47,8 @@ class NominatedUsage:
 
     def change(self, n: int, usage: NDArray[Any], by: int) -> None:
         """Add (by 1) or subtract (by -1) a pod with this usage (int[R]) on node n."""
-        self.usage[:, n] += by * usage
+        column = self.usage[:, n]
+        (np.add if by > 0 else np.subtract)(column, usage, column)
         self.count[n] += by
 
 
@@ -72,6 +73,7 @@ class Nominations:
     """
 
     __slots__ = (
+        "_min_priority",
         "_n_nodes",
         "_node_array",
         "_nominees",
@@ -94,6 +96,7 @@ class Nominations:
         self._node_array: NDArray[np.int32] = np.full(len(cluster.pods), -1, dtype=np.int32)
         self._nominees: Ints | None = None  # the keys of `node_of`, once they have been needed
         self._priorities = pod_priorities(cluster)
+        self._min_priority = 0  # no nominated pod has a lower one
         self._usage_by_min_priority: dict[int, NominatedUsage] = {}
         self.in_flight: frozenset[int] = frozenset()
         self.dirty_nodes = DirtyNodes()
@@ -101,12 +104,18 @@ class Nominations:
     def set_in_flight(self, pods: Iterable[int]) -> None:
         """Set the pods that are in flight."""
         self.in_flight = frozenset(pods)
+        self.forget_totals()
+
+    def forget_totals(self) -> None:
+        """Drop the cached usage. Before many changes, that is faster than updating it with each."""
         self._usage_by_min_priority.clear()
         self.dirty_nodes = DirtyNodes()  # readers of a new log treat every node as changed
 
     def nominate(self, i: int, n: int) -> None:
         """Nominate pod i to node n, and to no other."""
         self.withdraw(i)
+        priority = self._pods[i].priority
+        self._min_priority = min(self._min_priority, priority) if self.node_of else priority
         self.node_of[i] = n
         self._node_array[i] = n
         if self._nominees is not None:
@@ -162,9 +171,8 @@ class Nominations:
             competitors = cast("Ints", pods[self._node_array[pods] >= 0])
         if not competitors.size:
             return competitors, competitors
-        competitors = competitors[
-            (self._priorities[competitors] >= self._pods[i].priority) & (competitors != i)
-        ]
+        if (priority := self._pods[i].priority) > self._min_priority or i in self.node_of:
+            competitors = competitors[(self._priorities[competitors] >= priority) & (competitors != i)]
         if self.in_flight:
             competitors = competitors[~np.isin(competitors, list(self.in_flight))]
         return competitors, self._node_array[competitors].astype(np.int64)
@@ -213,6 +221,7 @@ class Nominations:
         other._usage = self._usage
         other._n_nodes = self._n_nodes
         other._priorities = self._priorities
+        other._min_priority = self._min_priority
         other.node_of = dict(self.node_of)
         other._pods_on = dict(self._pods_on)
         other._node_array = self._node_array.copy()

@@ -129,7 +129,7 @@ class Binder:
             *(claim.requirements for claim in request.pinned),
             *(claim.requirements for claim, _ in request.unmatched),
         ):
-            failures += provisioning_verdicts(self._cluster, requirements) * (failures == 0)
+            failures += provisioning_verdicts(self._cluster, requirements) * (failures == 0).view(np.uint8)
         nodes_with_volume = [
             self._nodes_with_volume(claim, free_volumes) for claim, free_volumes in request.unmatched
         ]
@@ -140,9 +140,9 @@ class Binder:
                 failures[request.node], _ = self._bind(request, request.node)
             failures[~selected] = NO_VOLUME
         elif len(nodes_with_volume) == 1:  # a single claim has no competitor for its volume
-            failures *= ~nodes_with_volume[0]
+            failures *= (~nodes_with_volume[0]).view(np.uint8)
         elif nodes_with_volume:
-            for n in np.flatnonzero((failures != 0) & np.logical_or.reduce(nodes_with_volume)).tolist():
+            for n in ((failures != 0) & reduce(np.logical_or, nodes_with_volume)).nonzero()[0].tolist():
                 failures[n], _ = self._bind(request, n)
         return self._bound_verdicts(request) | failures
 

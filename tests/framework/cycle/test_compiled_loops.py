@@ -344,9 +344,10 @@ def test_amounts_beyond_64_bits_use_no_loops(monkeypatch):
     assert active.loops_for(cluster_or_skip(uneven_round(0))) is active.INTERPRETED
 
 
-def test_a_percentage_is_exact_for_amounts_beyond_the_precision_of_floats():
+@pytest.mark.parametrize("bits", [20, 45, 46, 47, 54])
+def test_a_percentage_is_exact_around_the_precision_of_floats(bits):
     rng = Random(1)
     for _ in range(2000):
-        whole = rng.randrange(2**54, 2**55)
+        whole = rng.randrange(2**bits, 2 ** (bits + 1))
         part = min(max(whole * rng.randint(0, 100) // 100 + rng.randint(-1, 1), 0), whole)
         assert node_ranks._percent(part, whole) == 100 * part // whole  # noqa: SLF001

@@ -405,11 +405,11 @@ def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
     v, w = (probe.cluster.pod_index[f"default/{name}"] for name in "vw")
     pdb_tracker.charge([v, v])
     [pdb] = budgets_of(probe.cluster, w)
-    assert pdb_tracker.allowed == [0]
+    assert list(pdb_tracker.allowed) == [0]
     assert pdb_tracker.budgets_to_charge(v) == []
     assert pdb_tracker.budgets_to_charge(w) == [pdb.index]
     pdb_tracker.charge([w])
-    assert pdb_tracker.allowed == [0]
+    assert list(pdb_tracker.allowed) == [0]
 
 
 # -- nominations --
