@@ -8,6 +8,7 @@ The inherited arrays (`allocatable`, `usage`, `nonzero`, `count_class_of`, ...) 
 `State`. The `dtype` of amounts is int64, or `object` if they are so large that they need Python's integers.
 """
 
+from array import array
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from copy import copy
 from functools import cached_property
@@ -381,5 +382,5 @@ class LivePdbTracker(PdbTracker):
 
     def __init__(self, cluster: Cluster, allowed: list[int], charged: Iterable[int]) -> None:
         super().__init__(cluster)
-        self.allowed = allowed
+        self.allowed = array("q", allowed)
         self._charged_pods = set(charged)
