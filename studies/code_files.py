@@ -22,8 +22,7 @@ from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
-import cloudpickle
-
+from ..solver.engines.shipping import Pickler
 from ..solver.engines.source_files import SourceFile, Sources, file_digest
 
 if TYPE_CHECKING:
@@ -96,7 +95,7 @@ def object_files(value: object) -> Sources:
     return collector.sources()
 
 
-class _ModuleRecorder(cloudpickle.Pickler):  # type: ignore[misc]
+class _ModuleRecorder(Pickler):
     def __init__(self, file: io.BytesIO) -> None:
         super().__init__(file)
         self.modules: set[str] = set()

@@ -7,6 +7,7 @@ a trace or a scenario. An instance's *family* is the name under which reports gr
 from __future__ import annotations
 
 import inspect
+from annotationlib import Format
 from dataclasses import dataclass, replace
 from glob import escape, glob, has_magic
 from pathlib import Path
@@ -145,7 +146,7 @@ def _own_generated(source: Source, code: UserCode) -> Iterator[Instance]:
     if "seed" in source.arguments:
         raise KubestowError("with: seed is set by seeds; list its values there")
     try:
-        inspect.signature(function).bind(seed=0, **source.arguments)
+        inspect.signature(function, annotation_format=Format.STRING).bind(seed=0, **source.arguments)
     except TypeError as error:
         raise KubestowError(f"{reference} must take seed and the arguments under with: {error}") from None
     for combination in source.combinations():

@@ -1,6 +1,7 @@
 """Register events by name, with hint functions that return a plain truth value (KEP-4247)."""
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final
@@ -43,7 +44,7 @@ def on(resource: str, action: str, hint: Callable[[Pod, Any, Any], object] | Non
         return Registration(event)
     try:
         with suppress(ValueError):  # some built-in functions have no signature
-            inspect.signature(hint).bind(None, None, None)
+            inspect.signature(hint, annotation_format=Format.STRING).bind(None, None, None)
     except TypeError:
         raise ExtensionError(f"the hint for {resource} must be a function of (pod, old, new)") from None
 

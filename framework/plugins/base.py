@@ -12,6 +12,8 @@ A filter works in two ways, which must agree: `filter_all` evaluates all nodes a
 Methods with a default implementation are optional, and most of them only enable faster paths.
 """
 
+from __future__ import annotations  # so that users can inspect the signatures
+
 from collections.abc import Hashable
 from enum import Enum
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple

@@ -6,6 +6,8 @@ kube-scheduler implements only the first and the last, as PlacementGeneratePlugi
 Source: KEP-5732, "New Plugin Interfaces".
 """
 
+from __future__ import annotations  # so that users can inspect the signatures
+
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from math import inf

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from annotationlib import Format, get_annotations
 from contextlib import ExitStack
 from functools import lru_cache
+from io import BytesIO
+from types import FunctionType
 from typing import TYPE_CHECKING, Any
 
 import cloudpickle
@@ -19,14 +22,29 @@ if TYPE_CHECKING:
     from .base import Work
 
 
+class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    """Also sends functions whose annotations name something that only type checkers import."""
+
+    def reducer_override(self, value: Any) -> Any:
+        """Turn such annotations into text, since cloudpickle would evaluate them."""
+        if isinstance(value, FunctionType):
+            try:
+                get_annotations(value)
+            except NameError:
+                value.__annotations__ = get_annotations(value, format=Format.STRING)
+        return super().reducer_override(value)
+
+
 def pack(value: object) -> bytes:
     """Serialise a value, including functions and classes that a script or notebook defines."""
+    content = BytesIO()
     try:
-        return bytes(cloudpickle.dumps(value))
+        Pickler(content).dump(value)
     except Exception as error:  # users' objects may raise anything
         raise KubestowError(
             f"a plugin or scheduler cannot be sent to a worker: {error}; make it picklable"
         ) from None
+    return content.getvalue()
 
 
 def unpack(content: bytes) -> Any:
