@@ -141,6 +141,7 @@ class PodFactory:
         self._groups_own_claims = snapshot.feature_gates.known_to(snapshot.kube_version).enabled(
             "DRAWorkloadResourceClaims"
         )
+        self._stored_pods: dict[str, Pod] = {}
         self._groups = {item.key: item for item in snapshot.pod_groups}
         self._composites = {item.key: item for item in snapshot.composite_pod_groups}
         self._resource_claims = {item.key: item for item in snapshot.resource_claims}
@@ -151,11 +152,6 @@ class PodFactory:
         # The same for whole pods: an old pod's spec, that pod, and its replacement.
         self._first_replicas: dict[Hashable, tuple[object, Pod, Pod]] = {}
         self._template_of_replica = once_per_workload(self._find_template)
-
-    @cached_property
-    def _pods(self) -> dict[str, Pod]:
-        pods = self._snapshot.pods
-        return {key: pods[position] for key, position in self._snapshot.pod_positions.items()}
 
     @cached_property
     def quotas(self) -> Quotas:
@@ -395,7 +391,7 @@ class PodFactory:
     def store(self, objects: Iterable[KubeObject]) -> None:
         """Add or replace pods, groups and claims without any check."""
         stores: dict[type, dict[str, Any]] = {
-            Pod: self._pods,
+            Pod: self._stored_pods,
             PodGroup: self._groups,
             CompositePodGroup: self._composites,
             ResourceClaim: self._resource_claims,
@@ -408,9 +404,15 @@ class PodFactory:
 
     def result(self) -> Snapshot:
         """Return the snapshot with everything stored, and new claims bound; new objects come last."""
+        pods = list(self._snapshot.pods)
+        for key, pod in self._stored_pods.items():
+            if (position := self._snapshot.pod_positions.get(key)) is None:
+                pods.append(pod)
+            else:
+                pods[position] = pod
         snapshot = replace(
             self._snapshot,
-            pods=tuple(self._pods.values()),
+            pods=tuple(pods),
             pod_groups=tuple(self._groups.values()),
             composite_pod_groups=tuple(self._composites.values()),
             resource_claims=tuple(self._resource_claims.values()),

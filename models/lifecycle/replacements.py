@@ -15,7 +15,7 @@ from .owners import workloads_in
 from .pod_factory import PodFactory
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from ..snapshot import Snapshot
 
@@ -48,26 +48,30 @@ def with_replacements(
 
     `like` is the result for the same cluster with other nodes or pending pods. Its replacements are reused.
     """
-    used_keys = set(snapshot.pod_positions)
+    new_keys: set[str] = set()
+
+    def is_used(key: str) -> bool:
+        return key in snapshot.pod_positions or key in new_keys
+
     factory = PodFactory(snapshot)
     earlier = like.created if like and workloads_in(like.snapshot) == workloads_in(snapshot) else {}
     created: dict[str, tuple[Pod, Pod]] = {}
     for pod in snapshot.pods_named(pods):
         key = pod.key
         pair = earlier.get(key)
-        if pair is None or pair[0] is not pod or pair[1].key in used_keys:
-            pair = pod, factory.renamed_replacement(pod, _unused_name(pod, used_keys))
+        if pair is None or pair[0] is not pod or is_used(pair[1].key):
+            pair = pod, factory.renamed_replacement(pod, _unused_name(pod, is_used))
         _, new = created[key] = pair
-        used_keys.add(new.key)
+        new_keys.add(new.key)
         factory.store(factory.with_claims(new, old=pod))
     real_names = {**snapshot.real_names, **{new.key: old.name for old, new in created.values()}}
     result = replace(factory.result(), real_names=real_names)
     return WithReplacements(result, {key: new.key for key, (_, new) in created.items()}, created)
 
 
-def _unused_name(pod: Pod, used_keys: set[str]) -> str:
+def _unused_name(pod: Pod, is_used: Callable[[str], bool]) -> str:
     name, number = f"{pod.name}{_SUFFIX}", 1
-    while f"{pod.namespace}/{name}" in used_keys:
+    while is_used(f"{pod.namespace}/{name}"):
         number += 1
         name = f"{pod.name}{_SUFFIX}-{number}"
     return name
