@@ -17,6 +17,7 @@ from ...models.kubernetes.queueing import UNQUEUED
 from ...models.lifecycle.owners import Owners
 from ...models.pending import first_names
 from ...outcomes.apply import apply_moves
+from ...outcomes.device_allocations import read_allocations
 from ...runtime.deadline import NEVER, Deadline, OutOfTime
 
 if TYPE_CHECKING:
@@ -29,8 +30,8 @@ if TYPE_CHECKING:
 
 _MIN_CASCADE_SECONDS: Final = 1.0
 _CASCADE_SECONDS_PER_POD: Final = 3e-5  # for indexing the cluster again, before the first cycle
-_MANY_VICTIMS: Final = 1024
-_FIRST_VICTIMS: Final = 256  # of many, these are recreated first, since one of them usually preempts
+_MIN_FIRST_VICTIMS: Final = 256
+_PODS_PER_FIRST_VICTIM: Final = 100  # recreating a victim costs as much as this many pods add to each search
 
 
 def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline: Deadline = NEVER) -> str:
@@ -62,7 +63,9 @@ def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline:
     if deadline.remaining > _CASCADE_SECONDS_PER_POD * len(snapshot.pods):
         with suppress(OutOfTime), deadline.enforced():
             first = partial(_first_cascade, preemptions, listener=deadline.enforcing())
-            preemption = (len(keys) > _MANY_VICTIMS and first(keys[:_FIRST_VICTIMS])) or first(keys)
+            # Of many victims, only some are recreated at first, since one of them usually preempts.
+            n_first = max(_MIN_FIRST_VICTIMS, len(snapshot.pods) // _PODS_PER_FIRST_VICTIM)
+            preemption = (len(keys) > 2 * n_first and first(keys[:n_first])) or first(keys)
     return preemption
 
 
@@ -94,8 +97,8 @@ def _first_cascade(preemptions: Preemptions, keys: Sequence[str], listener: Prog
         else build_cluster(snapshot, listener)
     )
     state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)
-    outcome = preemptions.outcome_on(cluster)
-    apply_moves(cluster, state, outcome.moves, outcome.allocations)
+    leaves, bindings = preemptions.moves_on(cluster)
+    apply_moves(cluster, state, [*leaves, *bindings], read_allocations(cluster, preemptions.allocations))
     victim_of = {cluster.pod_index[new]: old for old, new in recreated.replacement.items()}
     for pod in sorted(victim_of, key=lambda i: -cluster.pods[i].priority):
         listener("scheduling replacements")

@@ -87,8 +87,8 @@ class Preemptions:
         )
         return {"broken_gangs": self.broken_gangs(), "protected_victims": protected}
 
-    def outcome_on(self, cluster: Cluster) -> Outcome:
-        """Return the decisions by index, evictions first. Pods and nodes that a cluster lacks are omitted."""
+    def moves_on(self, cluster: Cluster) -> tuple[list[Leave], list[Bind]]:
+        """Return the evictions and bindings by index. Pods and nodes that a cluster lacks are omitted."""
         pods, nodes = cluster.pod_index, cluster.node_index
         running = (pods[key] for key in self.victims if key in pods)
         leaves = [Leave(i) for i in dict.fromkeys(running) if cluster.pods[i].initial_node >= 0]
@@ -101,6 +101,11 @@ class Preemptions:
             and key not in victims
             and cluster.pods[pods[key]].initial_node < 0
         ]
+        return leaves, bindings
+
+    def outcome_on(self, cluster: Cluster) -> Outcome:
+        """Return the result of `moves_on`, evictions first."""
+        leaves, bindings = self.moves_on(cluster)
         marks = [Mark(each.pod) for each in leaves if not cluster.pods[each.pod].terminating]
         return Outcome.without_roles(
             [*marks, *leaves, *bindings], read_allocations(cluster, self.allocations)
