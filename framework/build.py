@@ -51,7 +51,7 @@ _PODS_PER_REPORT: Final = 1024
 # Placeholder for the claims of a pod that has any.
 _HAS_CLAIMS: Final = "some"
 
-# The fields of a snapshot that `Storage` and `Attachments.limited_volumes` read.
+# The fields of a snapshot that `Storage` and `Attachments` read.
 _STORAGE_FIELDS: Final = (
     "persistent_volume_claims",
     "persistent_volumes",
@@ -59,6 +59,7 @@ _STORAGE_FIELDS: Final = (
     "csi_drivers",
     "csi_nodes",
     "csi_storage_capacities",
+    "volume_attachments",
 )
 
 _NO_PODS: Final[Ints] = np.zeros(0, dtype=np.int64)
@@ -86,6 +87,7 @@ def with_added_pods(
     """Return the index of a snapshot that has a cluster's nodes and pods, and then further pending pods.
 
     Schedule only those on it: the others keep their classes, even if an added pod shares their claims.
+    Added pods get label and count classes of their own, so the earlier pods are neither read nor changed.
     """
     own_pods = cluster.snapshot.pods
     with bulk_allocation():
@@ -99,15 +101,15 @@ def with_added_pods(
         ):
             return build_cluster(snapshot, watch, like=cluster)
         extended.label_usage = cluster.label_usage
+        extended.caches[uses_of] = VolumeUses(added, uses_of(cluster))
         if all(getattr(snapshot, name) == getattr(cluster.snapshot, name) for name in _STORAGE_FIELDS):
             inherit(extended, cluster, storage_of, unbound_volumes_of)
-            attachments_of(extended).adopt(attachments_of(cluster))
+            extended.caches[attachments_of] = attachments_of(cluster).extended(extended)
         if snapshot.pod_disruption_budgets is cluster.snapshot.pod_disruption_budgets:
             inherit(extended, cluster, budgets, budget_index)
-        extended.caches[uses_of] = VolumeUses(added, uses_of(cluster))
         count_classes = _CountClasses(extended)
-        for info in (*(cluster.pods[i] for i in cluster.count_class_representatives), *added):
-            count_classes.assign(info)  # in the same order as before, so the earlier numbers stay
+        for info in added:
+            count_classes.assign(info)
         _number_classes(extended, count_classes, _Signatures(extended).of(added), cluster.count_class_of)
     return extended
 
@@ -175,15 +177,16 @@ def _number_in(numbers: dict[Hashable, int], key: Hashable) -> int:
 class _CountClasses:
     """Numbers the label classes and count classes. `first_pods` lists the first pod of each count class.
 
-    Pods with different `keys` get different numbers.
+    Pods with different `keys` get different numbers. The numbers follow those of the cluster's `base`.
     """
 
     def __init__(self, cluster: Cluster, keys: Sequence[Hashable] | None = None) -> None:
-        self.first_pods: list[int] = []
+        base = cluster.base
+        self.first_pods = list(base.count_class_representatives) if base else []
         self._label_usage = cluster.label_usage
         self._keys = keys
-        self._label_classes: list[LabelClass] = []
-        self._label_class_of_count_class: list[int] = []
+        self._label_classes = list(base.matchers.label_classes) if base else []
+        self._label_class_of_count_class: list[int] = base.matchers.label_class_of.tolist() if base else []
         self._label_numbers: dict[Hashable, int] = {}
         self._term_numbers: dict[Hashable, int] = {}
         self._count_class_numbers: dict[Hashable, int] = {}
@@ -205,14 +208,17 @@ class _CountClasses:
             return
 
         labels = self._label_usage.key(info.namespace, info.labels)
-        info.label_class = _number_in(self._label_numbers, (labels, annotations, key))
+        info.label_class = self._label_numbers.setdefault(
+            (labels, annotations, key), len(self._label_classes)
+        )
         if info.label_class == len(self._label_classes):  # a new label class
             self._label_classes.append(LabelClass(info.namespace, info.labels))
 
         if id(info.terms) not in self._term_number_by_id:
             self._term_number_by_id[id(info.terms)] = _number_in(self._term_numbers, info.terms)
         terms_number = self._term_number_by_id[id(info.terms)]
-        info.count_class = _number_in(self._count_class_numbers, (info.label_class, terms_number, info.ports))
+        effect = info.label_class, terms_number, info.ports
+        info.count_class = self._count_class_numbers.setdefault(effect, len(self.first_pods))
         if info.count_class == len(self.first_pods):  # a new count class
             self._label_class_of_count_class.append(info.label_class)
             self.first_pods.append(info.index)

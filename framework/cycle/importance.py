@@ -10,12 +10,16 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..index.caches import Dependency, cached
+from ..index.pod_columns import pod_column
 from ..rules.groups import group_of
 from ..state.nominations import pod_priorities
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ..definitions.arrays import Ints
     from ..index.cluster import Cluster
+    from ..index.podinfo import PodInfo
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND: Final = timedelta(microseconds=1)
@@ -24,6 +28,11 @@ _MICROSECOND: Final = timedelta(microseconds=1)
 def microseconds(moment: datetime) -> int:
     """Return a time as whole microseconds since 1970."""
     return (moment - _EPOCH) // _MICROSECOND
+
+
+@pod_column(np.int64, Dependency.PODS | Dependency.START_TIMES)
+def _start_times(pods: Sequence[PodInfo]) -> list[int]:
+    return [microseconds(info.start) for info in pods]
 
 
 class Importance:
@@ -43,7 +52,7 @@ class Importance:
 
     def __init__(self, cluster: Cluster) -> None:
         self.priorities: Ints = pod_priorities(cluster)
-        self.starts: Ints = np.array([microseconds(info.start) for info in cluster.pods], dtype=np.int64)
+        self.starts: Ints = _start_times(cluster)
         self.ranks = self.age_ranks = _dense_ranks(self.starts, -self.priorities)
         if cluster.release.members_outrank_pods:
             is_standalone = np.ones(len(cluster.pods), dtype=np.int64)

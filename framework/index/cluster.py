@@ -128,6 +128,8 @@ class Cluster:
         Until the pods are classified: for some of them, an earlier pod that `Replicas` finds equal.
     parse_cache : ParseCache
         Parsed objects that a similar cluster can reuse.
+    base : Cluster or None
+        The cluster whose pods come first in this one, after `prepend`.
     unmerged_by : tuple of str
         The plugins for which replicas are in separate classes, because they declare no traits.
 
@@ -146,6 +148,7 @@ class Cluster:
     matchers: MatcherIndex
     count_class_of: Ints
     count_class_representatives: list[int]
+    base: Cluster | None = None
     unmerged_by: tuple[str, ...] = ()
 
     def __init__(
@@ -184,7 +187,7 @@ class Cluster:
         """Put the pods of the cluster `beside` this one first, unless they would be parsed differently here.
 
         They are shared with `other`, and precede this cluster's in the queue, which must all be pending.
-        `snapshot` has the pods of both. Return whether this was possible.
+        `snapshot` has the pods of both, and their common nodes. Return whether this was possible.
         """
         if not (
             self._parses_equally(other) and self.resources == other.resources and self.dtype is other.dtype
@@ -193,13 +196,14 @@ class Cluster:
         offset = len(other.pods)
         for info in self.pods:
             info.index += offset
-        self.snapshot = snapshot
+        self.base, self.snapshot = other, snapshot
         self.pod_index = other.pod_index | {info.key: info.index for info in self.pods}
         self.first_replica = {i + offset: first + offset for i, first in self.first_replica.items()}
         self.pods = other.pods + self.pods
         self.usage = np.concatenate([other.usage, self.usage])
         self.nonzero = np.concatenate([other.nonzero, self.nonzero])
         self.bound = other.bound
+        self._domains, self.taints, self.cordoned = other._domains, other.taints, other.cordoned
         for name in ("round_pods", "gated", "untried"):
             setattr(self, name, (*getattr(other, name), *(i + offset for i in getattr(self, name))))
         self.pending = self.round_pods

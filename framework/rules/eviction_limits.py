@@ -11,12 +11,19 @@ import numpy as np
 
 from ...models.kubernetes.annotations import NON_PREEMPTIBLE
 from ..index.caches import Dependency, cached
+from ..index.pod_columns import pod_column
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection, Iterator, Sequence
 
     from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
+    from ..index.podinfo import PodInfo
+
+
+@pod_column(np.bool_, Dependency.STRUCTURE)
+def _is_non_preemptible(pods: Sequence[PodInfo]) -> list[int]:
+    return [NON_PREEMPTIBLE in info.pod.metadata.annotations for info in pods]
 
 
 @cached(Dependency.STRUCTURE, any_queue=True)
@@ -27,9 +34,7 @@ def never_evict_mask(cluster: Cluster) -> Bools | None:
     """
     limits = cluster.snapshot.limits
     # `protected_pods` are the pods that the caller does not want to lose their place.
-    protected = cluster.protected_pods.union(
-        info.index for info in cluster.pods if NON_PREEMPTIBLE in info.pod.metadata.annotations
-    )
+    protected = cluster.protected_pods.union(np.flatnonzero(_is_non_preemptible(cluster)).tolist())
     if not limits.never and limits.evictions != 0 and not protected:
         return None
     return np.array(

@@ -11,20 +11,22 @@ Sources: kube-scheduler 1.34.1 backend/queue/nominator.go, schedule_one.go (addG
 backend/queue/scheduling_queue.go (nominatedPodToInfo) for pods in flight.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 import numpy as np
 
 from ...models.lazy_dataclass import dataclass
 from ..definitions.arrays import Bools, Ints
-from ..index.caches import Dependency, cached, recently_used
+from ..index.caches import recently_used
+from ..index.pod_columns import pod_column
 from .dirty_nodes import DirtyNodes
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from ..index.cluster import Cluster
+    from ..index.podinfo import PodInfo
 
 _MAX_PRIORITIES: Final = 8
 """The number of priorities cached; the least recently used are dropped first."""
@@ -232,7 +234,7 @@ class Nominations:
         return other
 
 
-@cached(Dependency.PODS, any_queue=True)
-def pod_priorities(cluster: Cluster) -> Ints:
-    """Return the priority of each pod; int64[P], shared."""
-    return np.array([info.priority for info in cluster.pods], dtype=np.int64)
+@pod_column(np.int64)
+def pod_priorities(pods: Sequence[PodInfo]) -> list[int]:
+    """Return the priority of each pod."""
+    return [info.priority for info in pods]

@@ -24,6 +24,7 @@ from ..index.caches import Dependency, cached
 from ..index.quota_charges import charges_on, is_charged
 from ..volumes.pod_volumes import with_volumes
 from ..volumes.state import VolumeState
+from ..volumes.storage import storage_of
 from .counters import Counters
 from .dirty_nodes import DirtyNodes
 from .nominations import Nominations
@@ -166,17 +167,23 @@ class State:
     def _of_input(cls, cluster: Cluster) -> State:
         state = cls(cluster)
         bound = np.array(cluster.bound, dtype=np.int64)
-        nodes = np.array([cluster.pods[i].initial_node for i in cluster.bound], dtype=np.int64)
-        state.node_of[bound] = nodes
+        base = cluster.base and _input_state(cluster.base, cls)  # it has the same running pods
+        if base:
+            state.node_of[bound], state.terminating[bound] = base.node_of[bound], base.terminating[bound]
+        else:
+            state.node_of[bound] = [cluster.pods[i].initial_node for i in cluster.bound]
+            state.terminating[bound] = [cluster.pods[i].terminating for i in cluster.bound]
+        nodes = state.node_of[bound]
         np.add.at(state.requested.T, nodes, cluster.usage[bound])
         np.add.at(state.nonzero.T, nodes, cluster.nonzero[bound])
         state.pod_count += np.bincount(nodes, minlength=cluster.n_nodes)
-        state.terminating[bound] = [cluster.pods[i].terminating for i in cluster.bound]
         # A node's numbers are created together, so they are close in memory and its tuple is faster to copy.
         by_node = tuple(bound[nodes.argsort(kind="stable")].tolist())
         ends = state.pod_count.cumsum().tolist()
         state._pods_on = [by_node[start:end] for start, end in pairwise([0, *ends])]
-        if state.volumes is not None:
+        if base and base.volumes and storage_of(base.cluster) is storage_of(cluster):
+            state.volumes = base.volumes.extended(cluster)
+        elif state.volumes is not None:
             for i in bound[with_volumes(cluster)[bound]].tolist():
                 state.volumes.place(i, cluster.pods[i].initial_node)
         if state.quotas is not None:

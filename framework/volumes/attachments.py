@@ -11,6 +11,7 @@ Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 from __future__ import annotations
 
 from collections import Counter
+from copy import copy
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -121,9 +122,16 @@ class Attachments:
         self._limited_by_pod: dict[int, tuple[Attached, ...]] = {}
         self._split_by_pod: dict[int, PodAttachments] = {}
 
-    def adopt(self, other: Attachments) -> None:
-        """Reuse what is known of the pods of a cluster with the same storage, whose pods come first here."""
-        self._limited_by_pod.update(other._limited_by_pod)
+    def extended(self, cluster: Cluster) -> Attachments:
+        """Return a copy for a cluster with the same nodes and storage, to which pods are appended."""
+        other = copy(self)
+        vars(other).pop("volume_kinds", None)
+        vars(other).update(_cluster=cluster, _limited_by_pod=self._limited_by_pod.copy(), _split_by_pod={})
+        if self._n_users is not None:
+            added = range(len(self._cluster.pods), len(cluster.pods))
+            other._n_users = n_users = self._n_users.copy()  # noqa: SLF001
+            n_users.update(volume.identity for i in added for volume in other.limited_volumes(i))
+        return other
 
     def _read_limits(self) -> dict[str, Ints]:
         """Return the limits of each driver for which some CSINode states one."""

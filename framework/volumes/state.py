@@ -129,7 +129,7 @@ class VolumeState:
         return other
 
     def extended(self, cluster: Cluster) -> VolumeState:
-        """Return a copy for a cluster with the same pods and with more nodes appended."""
+        """Return a copy for a cluster to which nodes or pending pods are appended."""
         other = self.copy()
         other._cluster = cluster  # noqa: SLF001 (another of this class)
         other.assumed = self.assumed.copy(cluster)

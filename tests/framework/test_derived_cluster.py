@@ -18,8 +18,11 @@ from kubestow.framework.build import build_cluster, with_added_pods
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import framework_for
+from kubestow.framework.index.pod_columns import pod_column
 from kubestow.framework.index.podinfo import PodInfo
 from kubestow.framework.state.state import State
+from kubestow.framework.volumes.attachments import attachments_of
+from kubestow.framework.volumes.storage import storage_of
 from kubestow.models.lifecycle.replacements import with_replacements
 from kubestow.planners.simulate import round_planner
 from kubestow.planners.simulate.simulate import OptimalScheduler
@@ -136,3 +139,32 @@ def test_added_pod_that_reads_more_gets_a_new_index(added):
     snapshot = replace(first, pods=(*first.pods, *cluster(node("a"), added).pods))
     extended = with_added_pods(build_cluster(first), snapshot)
     assert cycles_of(extended, ["default/new"]) == cycles_of(build_cluster(snapshot), ["default/new"])
+
+
+def test_pod_column_reads_only_the_added_pods():
+    read = []
+
+    @pod_column(np.int64)
+    def priorities(pods):
+        read.extend(info.key for info in pods)
+        return [info.priority for info in pods]
+
+    first = build_cluster(cluster(node("a"), pod("old").priority(3).on("a"), pod("waiting").priority(5)))
+    assert priorities(first).tolist() == [3, 5]
+    extended = with_added_pods(first, with_replacements(first.snapshot, ["default/old"]).snapshot)
+    assert priorities(extended).tolist() == [3, 5, 3]
+    assert read == ["default/old", "default/waiting", "default/old-moved"]
+
+
+def test_added_pods_start_from_the_volumes_of_a_fresh_cluster():
+    first = build_cluster(ks.generate("fleet", shape="stateful").snapshot)
+    before = attachments_of(first).volume_kinds.has_irregular.tolist()
+    snapshot = with_replacements(first.snapshot, [first.pods[i].key for i in first.bound]).snapshot
+    extended, fresh = with_added_pods(first, snapshot), build_cluster(snapshot)
+    assert storage_of(extended) is storage_of(first)
+    own, expected = (State.initial(each).volumes for each in (extended, fresh))
+    np.testing.assert_equal(
+        (own.users, own.attached, own.counts), (expected.users, expected.attached, expected.counts)
+    )
+    np.testing.assert_equal(attachments_of(extended).volume_kinds, attachments_of(fresh).volume_kinds)
+    assert attachments_of(first).volume_kinds.has_irregular.tolist() == before
