@@ -74,7 +74,12 @@ def grouped(
     """
     pods = state.cluster.pods
     key_of = key_of or (lambda i: pods[i].key)
-    signatures = {id(cause): (cause.kind, _signature(cause.fact)) for cause in causes.values()}
+    distinct = {id(cause): cause for cause in causes.values()}
+    numbers: dict[Hashable, int] = {}  # signatures are slow to compute and to hash
+    signatures = {
+        key: numbers.setdefault((cause.kind, _signature(cause.fact)), len(numbers))
+        for key, cause in distinct.items()
+    }
 
     def groups_by(*, request: bool) -> list[list[int]]:
         members: dict[Hashable, list[int]] = defaultdict(list)
@@ -100,4 +105,4 @@ def grouped(
 def _signature(fact: Fact) -> Hashable:
     """Return a key that is equal for facts that differ at most in their own objects."""
     further = (*fact.also, *((fact.scope,) if fact.scope else ()))
-    return fact.rule, *fact.values.items(), *((_signature(each), each.objects) for each in further)
+    return fact.rule, *fact.values.items(), *[(_signature(each), each.objects) for each in further]

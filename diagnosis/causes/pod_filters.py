@@ -11,7 +11,9 @@ from ...framework.definitions import names
 from ...framework.index.caches import Dependency, cached, recently_used
 from ...framework.plugins import FACTORIES
 from ...framework.plugins.base import StaticFilter
+from ...framework.plugins.node_resources_fit import NodeResourcesFit
 from ...framework.plugins.pod_topology_spread import PodTopologySpread
+from ...framework.state.free_capacity import free_on
 from .claims import tie_of
 from .lift import NOTHING
 
@@ -19,11 +21,12 @@ if TYPE_CHECKING:
     from collections.abc import Container, Hashable, Iterable
 
     from ...framework.cycle.cycle_state import CycleState
-    from ...framework.definitions.arrays import Bools
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
     from ...framework.index.shortfalls import Shortfall
     from ...framework.plugins.base import FilterPlugin, Verdicts
     from ...framework.state.state import State
+    from .claims import Tie
     from .lift import Lift
 
 TAINT_FILTERS: Final = (names.NODE_UNSCHEDULABLE, names.TAINT_TOLERATION)
@@ -39,6 +42,7 @@ PERMANENT_FILTERS: Final = (*VOLUME_FILTERS, *_OTHER_STATIC_FILTERS, *TAINT_FILT
 _ORDER: Final = (*PERMANENT_FILTERS, names.NODE_RESOURCES_FIT)
 CAPACITY_FILTERS: Final = (names.NODE_RESOURCES_FIT, names.DYNAMIC_RESOURCES)
 _MAX_STATIC_NODES: Final = 128
+_MAX_STATES: Final = 8
 
 
 class PodFilters:
@@ -56,7 +60,13 @@ class PodFilters:
         The nodes of `among` that pass the permanent filters but `TAINT_FILTERS`, and those that pass all.
     tie : Tie or None
         The shared claims that confine the pod. No node outside them is `suitable`.
+
+    `like` is the same pod's filters with another lift but equal data, whose results are reused.
     """
+
+    suitable: Bools
+    eligible: Bools
+    tie: Tie | None
 
     def __init__(
         self,
@@ -65,7 +75,7 @@ class PodFilters:
         cycle: CycleState,
         among: Bools | None = None,
         lift: Lift = NOTHING,
-        passing: dict[FilterPlugin, Bools] | None = None,
+        like: PodFilters | None = None,
     ) -> None:
         self.state, self.pod, self.lift, self._cycle, self._among = state, pod, lift, cycle, among
         self.data = {plugin: data for plugin, data in cycle.active_filters if plugin.name not in lift.filters}
@@ -76,8 +86,11 @@ class PodFilters:
                     self.data[plugin] = data
         order = _order_of(state.cluster, tuple(self.data))
         self.names, self.permanent, self.transient, self.rules, static = order
-        self._passing = {} if passing is None else passing
+        self._passing: dict[FilterPlugin, Bools] = {} if like is None else like._passing  # noqa: SLF001
         self.tie = tie_of(state, pod) if names.DYNAMIC_RESOURCES in self.names else None
+        if like is not None and like.permanent == self.permanent and like.tie is self.tie:
+            self.suitable, self.eligible = like.suitable, like.eligible
+            return
         by_static, tolerated, _ = _static_nodes(state.cluster, static, [self.data[each] for each in static])
         nodes = by_static if among is None else by_static & among
         if cycle.excluded_nodes is not None:
@@ -99,17 +112,21 @@ class PodFilters:
         if plugin.skips_rejected_nodes:
             passes: Bools = plugin.filter_passed(self.data[plugin], self.state, self.pod, nodes) == 0
             return nodes & passes
-        if plugin not in self._passing:
-            self._passing[plugin] = plugin.passing(self.data[plugin], self.state, self.pod)
-        return nodes & self._passing[plugin]
+        if (passing := self._passing.get(plugin)) is None:
+            data, state = self.data[plugin], self.state
+            if type(plugin) is NodeResourcesFit:  # its own table follows one state, and retries alternate
+                return plugin.fitting(data, _free_capacity(state), nodes)
+            passing = self._passing[plugin] = plugin.passing(data, state, self.pod)
+        return nodes & passing
 
     def lifted(self, lift: Lift) -> PodFilters:
         """Return the same pod's filters with another lift. A filter whose data stays does not run again."""
         if lift == self.lift:
             return self
         has_equal_data = (lift.fallbacks, lift.min_domains) == (self.lift.fallbacks, self.lift.min_domains)
-        passing = self._passing if has_equal_data else None
-        return PodFilters(self.state, self.pod, self._cycle, self._among, lift, passing)
+        return PodFilters(
+            self.state, self.pod, self._cycle, self._among, lift, self if has_equal_data else None
+        )
 
     def feasible(self, nodes: Bools | None = None) -> Bools:
         """Return those of some nodes, by default the `eligible` ones, that pass all transient filters."""
@@ -162,6 +179,16 @@ def filters_of(state: State, i: int, among: Bools | None = None, lift: Lift = NO
     """Return the filters of pod i; None if it is rejected before any node is tried."""
     cycle = framework_for(state.cluster, i).pre_filter(state, i)
     return PodFilters(state, i, cycle, among, lift) if cycle.rejected is None else None
+
+
+def _free_capacity(state: State) -> Ints:
+    tables = _recent_free_capacity(state.cluster)
+    return recently_used(tables, state.version, lambda: free_on(state, slice(None)), _MAX_STATES)
+
+
+@cached(Dependency.STRUCTURE | Dependency.SNAPSHOT)
+def _recent_free_capacity(cluster: Cluster) -> dict[int, Ints]:
+    return {}
 
 
 def _rank(plugin: FilterPlugin) -> tuple[bool, int]:

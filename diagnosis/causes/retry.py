@@ -15,6 +15,7 @@ from ...framework.index.caches import recently_used
 from ...framework.plugins.base import DomainFilter
 from ...framework.rules.groups import group_of
 from ...framework.rules.queue_preemption import pods_with_queue_class, queue_class_of
+from ...framework.state.nominations import pod_priorities
 from ...models.kubernetes.queueing import UNQUEUED
 from ...runtime.deadline import NEVER
 from .gang_start import GangStart, shape_of
@@ -92,7 +93,8 @@ class Retry:
         if np.count_nonzero(nodes) and (concerned := plugin.concerned(data)) is not None:
             self.budget.spend_on_copy()
             hosts = state.node_of[concerned][after.node_of[concerned] < 0]
-            for n in np.intersect1d(hosts, np.flatnonzero(nodes))[:_MAX_FORKS].tolist():
+            hosts = hosts[hosts >= 0]
+            for n in sorted(set(hosts[nodes[hosts]].tolist()))[:_MAX_FORKS]:
                 self.budget.spend(len(state.pods_on(n)))
                 fork = plugin.fork(data, state, filters.pod, n)
                 for j in (j for j in state.pods_on(n) if after.node_of[j] < 0):
@@ -147,8 +149,8 @@ class Retry:
 
     def victims(self, priority: int, guard: int) -> frozenset[int]:
         """Return the running pods below a priority that a preemptor may evict, if it passes a guard."""
-        cluster, running = self.cluster, self._running
-        n_lower = bisect_left(running, priority, key=lambda j: cluster.pods[j].priority)
+        cluster, (running, priorities) = self.cluster, self._running
+        n_lower = bisect_left(priorities, priority)
         key = n_lower, bisect_left(self.guards, guard + 1)  # many priorities have the same victims
         if key not in self._victims:
             self.budget.spend(n_lower)
@@ -194,11 +196,15 @@ class Retry:
         return tracker
 
     @cached_property
-    def _running(self) -> list[int]:
-        """The pods of the input that still run, the least important first."""
-        pods, evicted = self.cluster.pods, self.evicted
-        running = (j for j in reversed(self.cluster.bound) if j not in evicted and not pods[j].terminating)
-        return sorted(running, key=lambda j: pods[j].priority)
+    def _running(self) -> tuple[list[int], list[int]]:
+        """The pods of the input that still run, the least important first, and their priorities."""
+        pods, evicted, priorities = self.cluster.pods, self.evicted, pod_priorities(self.cluster)
+        running = np.array(
+            [j for j in reversed(self.cluster.bound) if j not in evicted and not pods[j].terminating],
+            dtype=np.int64,
+        )
+        running = running[priorities[running].argsort(kind="stable")]
+        return running.tolist(), priorities[running].tolist()
 
     def without(self, gone: frozenset[int]) -> State:
         """Return the state after some pods have left. Do not modify it."""
