@@ -37,6 +37,7 @@ from .index.podinfo import PodInfo
 from .index.signature import claims_as_written, common_signature, individual_signature
 from .rules.budgets import budget_index, budgets
 from .volumes.attachments import attachments_of
+from .volumes.claims import claims_of
 from .volumes.pod_volumes import VolumeUses, uses_of
 from .volumes.signature import VolumeSignatures
 from .volumes.storage import storage_of
@@ -105,12 +106,13 @@ def with_added_pods(
         if all(getattr(snapshot, name) == getattr(cluster.snapshot, name) for name in _STORAGE_FIELDS):
             inherit(extended, cluster, storage_of, unbound_volumes_of)
             extended.caches[attachments_of] = attachments_of(cluster).extended(extended)
+            claims_of(extended).adopt(claims_of(cluster), added)
         if snapshot.pod_disruption_budgets is cluster.snapshot.pod_disruption_budgets:
             inherit(extended, cluster, budgets, budget_index)
         count_classes = _CountClasses(extended)
         for info in added:
             count_classes.assign(info)
-        _number_classes(extended, count_classes, _Signatures(extended).of(added), cluster.count_class_of)
+        _number_classes(extended, count_classes, _Signatures(extended).of(added, count_classes.assigned))
     return extended
 
 
@@ -129,11 +131,8 @@ def classify(
             watch("classifying: pods", info.index, len(cluster.pods))
             checkpoint(info.index and _PODS_PER_REPORT)
         count_classes.assign(info)
-    signatures = _Signatures(cluster).of(cluster.pods)
+    signatures = _Signatures(cluster).of(cluster.pods, count_classes.assigned)
     _number_classes(cluster, count_classes, signatures)
-    for info in cluster.pods:
-        info.certificate_class = info.cls_ignoring_claims
-        info.certificate_label_class = info.label_class
     if asks_plugins and (keys := plugin_keys(cluster)) is not None:
         count_classes = _CountClasses(cluster, keys)
         for info in cluster.pods:
@@ -143,23 +142,27 @@ def classify(
     cluster.first_replica.clear()
 
 
-def _number_classes(
-    cluster: Cluster, count_classes: _CountClasses, signatures: Ints, earlier: Ints = _NO_PODS
-) -> None:
+def _number_classes(cluster: Cluster, count_classes: _CountClasses, signatures: Ints) -> None:
     """Index the count classes, and combine them with the signatures into classes.
 
-    `earlier` has the count classes of the first pods, if those have their classes already.
+    The pods of the cluster's `base` have their classes already.
     """
+    earlier = cluster.base.count_class_of if cluster.base else _NO_PODS
     pods = cluster.pods[len(earlier) :]
-    own = np.array([info.count_class for info in pods], dtype=np.int64)
+    own = np.array(count_classes.assigned, dtype=np.int64)
     cluster.count_class_representatives = count_classes.first_pods
     cluster.count_class_of = np.concatenate([earlier, own])
     cluster.matchers = count_classes.matcher_index()
     pairs = signatures * len(cluster.pods) + own
-    classes, claimless_classes = (_in_order_of_appearance(row, len(earlier)) for row in pairs)
+    classes = claimless_classes = _in_order_of_appearance(pairs[0], len(earlier))
+    if not np.array_equal(*signatures):
+        claimless_classes = _in_order_of_appearance(pairs[1], len(earlier))
     for info, cls, claimless_class in zip(pods, classes, claimless_classes, strict=True):
         info.cls = cls
         info.cls_ignoring_claims = claimless_class
+        if count_classes.keys is None:
+            info.certificate_class = claimless_class
+            info.certificate_label_class = info.label_class
 
 
 def _in_order_of_appearance(values: Ints, start: int) -> list[int]:
@@ -175,8 +178,9 @@ def _number_in(numbers: dict[Hashable, int], key: Hashable) -> int:
 
 
 class _CountClasses:
-    """Numbers the label classes and count classes. `first_pods` lists the first pod of each count class.
+    """Numbers the label classes and count classes.
 
+    `first_pods` lists the first pod of each count class, and `assigned` the count class of each pod in turn.
     Pods with different `keys` get different numbers. The numbers follow those of the cluster's `base`.
     """
 
@@ -184,7 +188,11 @@ class _CountClasses:
         base = cluster.base
         self.first_pods = list(base.count_class_representatives) if base else []
         self._label_usage = cluster.label_usage
-        self._keys = keys
+        self.assigned: list[int] = []
+        self.keys = keys
+        self._pods = cluster.pods
+        # Replicas may differ in their annotations and keys.
+        self._first_replica = {} if self._label_usage.reads_all or keys else cluster.first_replica
         self._label_classes = list(base.matchers.label_classes) if base else []
         self._label_class_of_count_class: list[int] = base.matchers.label_class_of.tolist() if base else []
         self._label_numbers: dict[Hashable, int] = {}
@@ -196,10 +204,18 @@ class _CountClasses:
 
     def assign(self, info: PodInfo) -> None:
         """Set a pod's `label_class` and `count_class`."""
+        if (first := self._first_replica.get(info.index)) is None:
+            self._find_classes(info)
+        else:
+            replica = self._pods[first]
+            info.label_class, info.count_class = replica.label_class, replica.count_class
+        self.assigned.append(info.count_class)
+
+    def _find_classes(self, info: PodInfo) -> None:
         annotations = (
             frozenset(info.pod.metadata.annotations.items()) if self._label_usage.reads_all else None
         )
-        key = None if self._keys is None else self._keys[info.index]
+        key = None if self.keys is None else self.keys[info.index]
         object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports, annotations, key)
         replica = self._pod_by_object_ids.setdefault(object_ids, info)
         if replica is not info:
@@ -248,22 +264,21 @@ class _Signatures:
             for reference in claim.status.reserved_for
         }
 
-    def of(self, pods: Sequence[PodInfo]) -> Ints:
-        """Return both numbers (`_of`) for K pods that have their count classes; int64[2, K].
+    def of(self, pods: Sequence[PodInfo], count_classes: Sequence[int]) -> Ints:
+        """Return both numbers (`_of`) for K pods of some count classes; int64[2, K].
 
         A signature includes the node. So a running pod that is the only one of its count class there forms a
         class whatever its other fields are, and gets a negative number for its node instead.
         """
         nodes = np.array([info.initial_node for info in pods], dtype=np.int64)
-        places = nodes * len(self._cluster.pods) + np.array(
-            [info.count_class for info in pods], dtype=np.int64
-        )
+        places = nodes * len(self._cluster.pods) + np.array(count_classes, dtype=np.int64)
         _, place_of, sizes = np.unique(places, return_inverse=True, return_counts=True)
         numbers: Ints = np.tile(~nodes, (2, 1))
-        for n_done, i in enumerate(np.flatnonzero((nodes < 0) | (sizes[place_of] > 1)).tolist(), 1):
-            if n_done % _PODS_PER_REPORT == 0:
-                checkpoint(_PODS_PER_REPORT)
-            numbers[0, i], numbers[1, i] = self._of(pods[i])
+        needed = np.flatnonzero((nodes < 0) | (sizes[place_of] > 1))
+        for start in range(0, len(needed), _PODS_PER_REPORT):
+            checkpoint(start and _PODS_PER_REPORT)
+            batch = needed[start : start + _PODS_PER_REPORT]
+            numbers[:, batch] = np.array([self._of(pods[i]) for i in batch.tolist()], dtype=np.int64).T
         return numbers
 
     def _of(self, info: PodInfo) -> tuple[int, int]:

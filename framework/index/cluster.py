@@ -8,8 +8,7 @@ A *round* schedules all pods that are pending in one snapshot. In array shapes, 
 and R the resources.
 """
 
-from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from copy import copy
 from functools import cached_property
 from itertools import chain
@@ -18,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.pod import TERMINAL_PHASES, Pod
 from ...models.snapshot import Snapshot
 from ...runtime.checkpoints import checkpoint
 from ...runtime.progress import ProgressListener, ignore_progress
@@ -68,6 +67,9 @@ _NO_CRITERIA: Final[frozenset[str]] = frozenset()
 
 # The number of pods between two progress reports.
 _PODS_PER_REPORT: Final = 1024
+
+# The `request`, `usage`, `score_request` and `nonzero` of a `PodInfo`.
+type _Amounts = tuple[tuple[int, ...], tuple[int, ...], tuple[int, ...], tuple[int, int]]
 
 
 class Cluster:
@@ -223,18 +225,6 @@ class Cluster:
         )
         return labels
 
-    def _relevant_pods(self) -> Iterator[tuple[Pod, int]]:
-        """Yield each unfinished pod with its node, or -1 if it has none; skip pods on unknown nodes."""
-        for pod in self.snapshot.pods:
-            if pod.is_terminal:
-                continue
-            node = -1
-            if node_name := pod.spec.node_name:
-                node = self.node_index.get(node_name, -1)
-                if node < 0:
-                    continue
-            yield pod, node
-
     def _parses_equally(self, other: Cluster) -> bool:
         """Whether both clusters parse a pod in the same way, except for the time."""
         snapshot, other_snapshot = self.snapshot, other.snapshot
@@ -245,7 +235,10 @@ class Cluster:
         )
 
     def _read_pods(self, watch: ProgressListener) -> tuple[tuple[PodInfo, ...], list[Requests]]:
-        """Parse the pods, reusing a similar cluster's results. `_number_resources` fills in their amounts."""
+        """Parse the unfinished pods, except those on unknown nodes, reusing a similar cluster's results.
+
+        `_number_resources` fills in their amounts.
+        """
         parse_cache = self.parse_cache
         parser = _PodParser(self, self._selectors)
         sources: list[Pod] = []
@@ -253,28 +246,36 @@ class Cluster:
         requests: list[Requests] = []
         replicas = Replicas()
         copyable: dict[int, bool] = {}  # the pods that replicas may copy, and whether also their requests
-        for index, (source, node) in enumerate(self._relevant_pods()):
+        for source in self.snapshot.pods:
+            spec, status = source.spec, source.status
+            node = self.node_index.get(node_name, -1) if (node_name := spec.node_name) else -1
+            if status.phase in TERMINAL_PHASES or (node_name and node < 0):
+                continue
+            index, on_node = len(infos), node >= 0
             if index % _PODS_PER_REPORT == 0:
                 watch("indexing: pods", index, len(self.snapshot.pods))
                 checkpoint(index and _PODS_PER_REPORT)
             earlier = parse_cache.lookup(source)
             # A pod's requests depend on whether it is on a node, so that must be unchanged.
-            if earlier is not None and (earlier.info.initial_node >= 0) == (node >= 0):
+            if earlier is not None and (earlier.info.initial_node >= 0) == on_node:
                 pod_requests = earlier.requests
                 info = parser.reuse(earlier.info, source, index, node)
-            elif (first := replicas.first(source, index)) in copyable and not source.status.resources:
+            elif (first := replicas.first(source, index)) in copyable and not status.resources:
                 self.first_replica[index] = first
-                info = parser.replicate(infos[first], source, index, node)
-                pod_requests = requests[first]
-                is_like_first = copyable[first] and (infos[first].initial_node >= 0) == (node >= 0)
-                if _has_container_statuses(source) or not is_like_first:
-                    pod_requests = parse_cache.requests.of(source, on_node=node >= 0)
+                info = infos[first].replica(index, source, node, self.snapshot.now)
+                if copyable[first] and not (status.container_statuses or status.init_container_statuses):
+                    pod_requests = requests[first]
+                else:
+                    pod_requests = parse_cache.requests.of(source, on_node=on_node)
             else:
                 pod = without_gated_fields(source, self.gates)
-                pod_requests = parse_cache.requests.of(pod, on_node=node >= 0)
+                pod_requests = parse_cache.requests.of(pod, on_node=on_node)
                 info = parser.parse(pod, index, node)
-                if pod is source and not pod.status.resources and parser.ignores_conditions(pod):
-                    copyable[index] = not _has_container_statuses(pod)
+                if pod is source and not status.resources and parser.ignores_conditions(pod):
+                    # Only these fields make a pod's requests depend on whether it is on a node.
+                    copyable[index] = not (
+                        spec.resources or status.container_statuses or status.init_container_statuses
+                    )
             infos.append(info)
             requests.append(pod_requests)
             sources.append(source)
@@ -283,21 +284,24 @@ class Cluster:
 
     def _number_resources(self, requests: list[Requests], first: Sequence[str]) -> None:
         """Number the resources, and convert the amounts of all pods and nodes to vectors and arrays."""
-        self.resources = self._resource_names(requests, first)
+        # Replicas share one `Requests` object, so its amounts are converted only once.
+        distinct = {id(each): each for each in requests}
+        row_by_id = {key: row for row, key in enumerate(distinct)}
+        rows = [row_by_id[id(each)] for each in requests]
+        self.resources = self._resource_names(distinct.values(), first)
         self.resource_index = {name: r for r, name in enumerate(self.resources)}
-        resources_changed = self.parse_cache.drop_stale_signatures(self.resources)
-        if resources_changed:  # the signature numbers of reused pods are no longer valid
-            for info in self.pods:
+        if self.parse_cache.drop_stale_signatures(self.resources):
+            for info in self.pods:  # the signature numbers of reused pods are no longer valid
                 info.signature = -1
-        max_sum = self._fill_pod_amounts(requests)
-        self._build_tables(max_sum)
+        amounts = [self._amounts(each) for each in distinct.values()]
+        for info, row in zip(self.pods, rows, strict=True):
+            info.request, info.usage, info.score_request, info.nonzero = amounts[row]
+        self._build_tables(amounts, np.array(rows, dtype=np.int64))
 
-    def _resource_names(self, requests: list[Requests], first: Sequence[str]) -> tuple[str, ...]:
+    def _resource_names(self, requests: Iterable[Requests], first: Sequence[str]) -> tuple[str, ...]:
         """Return the `first` resources, then those that pods or scoring strategies name."""
-        resources = dict.fromkeys(first)
-        for pod_requests in {id(each): each for each in requests}.values():
-            resources.update(dict.fromkeys(pod_requests.request))
-            resources.update(dict.fromkeys(pod_requests.usage))
+        requested = chain.from_iterable((each.request, each.usage) for each in requests)
+        resources = dict.fromkeys(chain(first, chain.from_iterable(requested)))
         for profile in self.profiles.values():
             fit = cast("NodeResourcesFitArgs", profile.args(names.NODE_RESOURCES_FIT))
             balanced = cast("NodeResourcesBalancedAllocationArgs", profile.args(names.BALANCED_ALLOCATION))
@@ -309,38 +313,29 @@ class Cluster:
     def _vector(self, amounts: Mapping[str, int]) -> tuple[int, ...]:
         return tuple([amounts.get(name, 0) for name in self.resources])
 
-    def _fill_pod_amounts(self, requests: list[Requests]) -> int:
-        """Set the amounts of each `PodInfo`, and return a bound for the overflow check.
-
-        The bound adds up all amounts of all pods, whatever their resource, so no sum on a node exceeds it.
-        """
-        vector = self._vector
-        # Replicas share one `Requests` object, so only the first pod that has it converts its amounts.
-        representatives: dict[int, PodInfo] = {}
-        copies = Counter(map(id, requests))
-        for info, pod_requests in zip(self.pods, requests, strict=True):
-            first = representatives.setdefault(id(pod_requests), info)
-            if first is info:
-                info.request = vector(pod_requests.request)
-                info.usage, info.score_request = (
-                    info.request if amounts is pod_requests.request else vector(amounts)
-                    for amounts in (pod_requests.usage, pod_requests.score_request)
-                )
-                info.nonzero = (
-                    pod_requests.score_usage.get("cpu", 0),
-                    pod_requests.score_usage.get("memory", 0),
-                )
-            else:
-                info.request, info.usage = first.request, first.usage
-                info.score_request, info.nonzero = first.score_request, first.nonzero
-
-        return sum(
-            copies[requests_id] * (sum(map(max, info.usage, info.score_request)) + sum(info.nonzero))
-            for requests_id, info in representatives.items()
+    def _amounts(self, requests: Requests) -> _Amounts:
+        request = self._vector(requests.request)
+        usage = request if requests.usage is requests.request else self._vector(requests.usage)
+        scored = (
+            request if requests.score_request is requests.request else self._vector(requests.score_request)
+        )
+        return (
+            request,
+            usage,
+            scored,
+            (requests.score_usage.get("cpu", 0), requests.score_usage.get("memory", 0)),
         )
 
-    def _build_tables(self, max_sum: int) -> None:
-        """Create the resource arrays, with Python integers if int64 could overflow."""
+    def _build_tables(self, amounts: list[_Amounts], rows: Ints) -> None:
+        """Create the resource arrays, with Python integers if int64 could overflow.
+
+        `rows` has the position of each pod's entry in `amounts`.
+        """
+        # This adds up all amounts of all pods, whatever their resource, so no sum on a node exceeds it.
+        max_sum = sum(
+            n_pods * (sum(usage if usage is scored else map(max, usage, scored)) + sum(nonzero))
+            for n_pods, (_, usage, scored, nonzero) in zip(np.bincount(rows).tolist(), amounts, strict=True)
+        )
         allocatable = [self.parse_cache.allocatable(node) for node in self.nodes]
         max_allocatable = max((amount for node in allocatable for amount in node.values()), default=0)
         self.dtype: type = np.int64 if max(max_allocatable, max_sum) < _EXACT_IN_64_BITS else object
@@ -352,8 +347,8 @@ class Cluster:
 
         width = len(self.resources)
         self.allocatable = table([self._vector(node) for node in allocatable], width).T.copy()
-        self.usage = table([info.usage for info in self.pods], width)
-        self.nonzero = table([info.nonzero for info in self.pods], 2)
+        self.usage = table([usage for _, usage, _, _ in amounts], width)[rows]
+        self.nonzero = table([nonzero for _, _, _, nonzero in amounts], 2)[rows]
         self.allowed_pods: Ints = np.array([node.get("pods", 0) for node in allocatable], dtype=np.int64)
 
     def _queue(self) -> None:
@@ -497,11 +492,6 @@ class Cluster:
         return cast("T", _plugin_value(self, key, make))
 
 
-def _has_container_statuses(pod: Pod) -> bool:
-    status = pod.status
-    return bool(status.container_statuses or status.init_container_statuses)
-
-
 class _PodParser:
     """Creates the `PodInfo`s of one cluster, without their resource amounts."""
 
@@ -520,16 +510,16 @@ class _PodParser:
 
     def parse(self, pod: Pod, index: int, node: int) -> PodInfo:
         """Return the parsed pod, given its index and its node (-1 for none)."""
-        spec = pod.spec
-        labels = pod.metadata.labels
+        spec, metadata, status = pod.spec, pod.metadata, pod.status
+        is_terminating = pod.is_terminating
         may_preempt = spec.preemption_policy != "Never" and spec.scheduler_name in self._preempting_profiles
         queue_may_preempt = bool(spec.queueing and spec.queueing.preempts)
         return PodInfo(
             index=index,
             pod=pod,
-            key=pod.key,
-            namespace=pod.namespace,
-            labels=labels,
+            key=metadata.key,
+            namespace=metadata.namespace,
+            labels=metadata.labels,
             priority=pod.priority,
             preempts=may_preempt or queue_may_preempt,
             min_priority_to_violate_pdb=spec.allow_disruption_by_priority_greater_than_or_equal
@@ -542,14 +532,14 @@ class _PodParser:
             nonzero=(0, 0),
             ports=host_ports(pod, sidecars=self._counts_sidecar_ports),
             terms=self._terms.parse(pod),
-            terminating=pod.is_terminating,
-            preempted=terminates_by_preemption(pod),
-            start=pod.status.start_time or self._now,
-            created=pod.metadata.creation_timestamp or EARLIEST,
+            terminating=is_terminating,
+            preempted=is_terminating and terminates_by_preemption(pod),
+            start=status.start_time or self._now,
+            created=metadata.creation_timestamp or EARLIEST,
             initial_node=node,
-            nominated=pod.status.nominated_node_name or "",
+            nominated=status.nominated_node_name or "",
             fallback_criteria_met=self._fallback_criteria(pod),
-            default_selector=self._selectors.select(pod.namespace, labels, pod.metadata.controller),
+            default_selector=self._selectors.select(metadata.namespace, metadata.labels, metadata.controller),
             has_rare_fields=bool(
                 spec.scheduling_group or spec.workload_ref or spec.queueing or spec.resource_claims
             ),
@@ -560,19 +550,6 @@ class _PodParser:
         args = self._spread_args.get(pod.spec.scheduler_name)
         constraints = pod.spec.topology_spread_constraints or (args.default_constraints if args else ())
         return not (pod.is_terminating or any(item.fallback_criteria for item in constraints))
-
-    def replicate(self, replica: PodInfo, pod: Pod, index: int, node: int) -> PodInfo:
-        """Return the parsed pod, given a parsed replica that `ignores_conditions`."""
-        metadata, status = pod.metadata, pod.status
-        info = replica.copy()
-        info.index = index
-        info.pod = pod
-        info.key = metadata.key
-        info.start = status.start_time or self._now
-        info.created = metadata.creation_timestamp or EARLIEST
-        info.initial_node = node
-        info.nominated = status.nominated_node_name or ""
-        return info
 
     def reuse(self, earlier: PodInfo, pod: Pod, index: int, node: int) -> PodInfo:
         """Return a copy of another cluster's result for a pod, with this cluster's indices and time."""
@@ -590,8 +567,9 @@ class _PodParser:
 
     def _fallback_criteria(self, pod: Pod) -> frozenset[str]:
         """Return the `fallbackCriteria` of the pod's spread constraints (KEP-3990) that hold now."""
-        args = self._spread_args.get(pod.spec.scheduler_name)
-        return (self._has_fallback and criteria_held(pod, args, self._now)) or _NO_CRITERIA
+        if not self._has_fallback:
+            return _NO_CRITERIA
+        return criteria_held(pod, self._spread_args.get(pod.spec.scheduler_name), self._now) or _NO_CRITERIA
 
 
 @cached(Dependency.STRUCTURE)

@@ -63,7 +63,7 @@ def criteria_held(pod: Pod, args: PodTopologySpreadArgs | None, now: datetime) -
     named = {
         name
         for constraint in (pod.spec.topology_spread_constraints or defaults)
-        if constraint.is_hard
+        if constraint.fallback_criteria and constraint.is_hard
         for name in constraint.fallback_criteria
     }
     if not named:

@@ -16,6 +16,7 @@ _CONTROLLERS: Final = {
     ("apps/v1", "ReplicaSet"),
     ("apps/v1", "StatefulSet"),
 }
+_EMPTY: Final = CompiledSelector()
 
 
 class DefaultSelectors:
@@ -47,6 +48,8 @@ class DefaultSelectors:
         self, namespace: str, labels: Mapping[str, str], controller: OwnerReference | None
     ) -> CompiledSelector:
         """Return the merged selector of a pod with these labels and this controller; empty for none."""
+        if not (self._owners or namespace in self._services):
+            return _EMPTY
         pairs: dict[str, str] = {}
         for selector in self._service_index().matching(namespace, labels):
             pairs.update(selector)

@@ -87,12 +87,12 @@ class ParseCache:
         return entry[1]
 
     def drop_stale_signatures(self, resources: tuple[str, ...]) -> bool:
-        """Drop the inherited signatures if they refer to other resources; return whether it did so."""
+        """Drop the signatures that refer to other resources; return whether reused pods may have such."""
         are_stale = resources != self.resources
         if are_stale:
             self.signatures = {}
             self.resources = resources
-        return are_stale
+        return are_stale and bool(self._pods_before)
 
     def release_inherited(self) -> None:
         """Release the earlier cluster's entries, and drop tables that are too large to pass on."""

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import fields
 from datetime import UTC, datetime
 from operator import attrgetter
-from typing import Final
+from typing import Final, NamedTuple
 
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.label_selectors import CompiledSelector
@@ -126,12 +126,41 @@ class PodInfo:
         """Return a copy, for another cluster."""
         return PodInfo(*_VALUES(self))
 
+    def replica(self, index: int, pod: Pod, node: int, now: datetime) -> PodInfo:
+        """Return the unclassified entry of a pod that `Replicas` finds equal to this one."""
+        metadata, status = pod.metadata, pod.status
+        return PodInfo(  # most pods are made here, and keywords would take twice as long
+            index,
+            pod,
+            metadata.key,
+            self.namespace,
+            self.labels,
+            self.priority,
+            self.preempts,
+            self.min_priority_to_violate_pdb,
+            self.scheduler,
+            self.request,
+            self.usage,
+            self.score_request,
+            self.nonzero,
+            self.ports,
+            self.terms,
+            self.terminating,
+            self.preempted,
+            status.start_time or now,
+            metadata.creation_timestamp or EARLIEST,
+            node,
+            status.nominated_node_name or "",
+            self.fallback_criteria_met,
+            self.default_selector,
+            self.has_rare_fields,
+        )
+
 
 _VALUES: Final = attrgetter(*(item.name for item in fields(PodInfo)))
 
 
-@dataclass(frozen=True, slots=True)
-class Requests:
+class Requests(NamedTuple):
     """A pod's requests by resource name, in four variants.
 
     `request` is needed to place the pod, and `usage` is held on a node. The `score_` variants add the
@@ -214,7 +243,11 @@ def without_gated_fields(pod: Pod, gates: FeatureGates) -> Pod:
     changes: dict[str, object] = {}
     if spec.resources is not None and not gates.enabled("PodLevelResources"):
         changes["resources"] = None
-    if any(c.is_sidecar for c in spec.init_containers) and not gates.enabled("SidecarContainers"):
+    if (
+        spec.init_containers
+        and not gates.enabled("SidecarContainers")
+        and any(c.is_sidecar for c in spec.init_containers)
+    ):
         changes["init_containers"] = tuple(
             c.model_copy(update={"restart_policy": None}) for c in spec.init_containers
         )

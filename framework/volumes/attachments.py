@@ -185,7 +185,7 @@ class Attachments:
                 attached = Attached(PLUGINS[inline.plugin].driver, inline.handle, inline.plugin)
                 volumes.setdefault(attached.identity, attached)
             limited = self._limited_by_pod[i] = tuple(
-                item for item in volumes.values() if item.driver in self.limits
+                [item for item in volumes.values() if item.driver in self.limits]
             )
         return limited
 
@@ -236,7 +236,7 @@ class Attachments:
         """Whether only one pod uses a volume, and no VolumeAttachment names it."""
         if self._n_users is None:
             self._n_users = Counter(
-                v.identity for i in uses_of(self._cluster).pods for v in self.limited_volumes(i)
+                [v.identity for i in uses_of(self._cluster).pods for v in self.limited_volumes(i)]
             )
         return self._n_users[volume.identity] <= 1 and volume.identity not in self._attached_identities
 
@@ -277,8 +277,8 @@ class Attachments:
         if v < 0:
             return self._future_volume(claim)
         volume = self._storage.volumes[v]
-        if volume.spec.csi is not None:
-            return Attached(volume.spec.csi.driver, volume.spec.csi.volume_handle)
+        if (source := volume.spec.csi) is not None:
+            return Attached(source.driver, source.volume_handle)
         plugin = plugin_of(volume.spec)
         if not plugin or not PLUGINS[plugin].counted:
             return _NOT_ATTACHED

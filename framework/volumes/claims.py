@@ -22,6 +22,8 @@ from .storage import is_bound, reachable, storage_of
 from .unbound_volumes import VolumeRequirements, requirements_of, unbound_volumes_of
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ...models.kubernetes.storage import PersistentVolumeClaim
     from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
@@ -91,6 +93,13 @@ class Claims:
         self.storage = storage_of(cluster)
         self._of_pod: dict[int, PodClaims | None] = {}
         self._accessible: dict[int, Bools] = {}
+
+    def adopt(self, base: Claims, added: Iterable[PodInfo]) -> None:
+        """Reuse the results of a cluster with the same storage, unless an `added` pod shares the claims."""
+        uses = uses_of(self._cluster)
+        sharing = {i for info in added for use in uses.of(info.index).claims for i in uses.users[use.key]}
+        self._of_pod = {i: claims for i, claims in base._of_pod.items() if i not in sharing}
+        self._accessible = base._accessible
 
     def of(self, i: int) -> PodClaims | None:
         """Return the claims of pod i, None if it uses none."""

@@ -44,7 +44,7 @@ class Disk(NamedTuple):
 
 def disks(volumes: Iterable[Volume]) -> tuple[Disk, ...]:
     """Return the disks among a pod's volumes."""
-    return tuple(disk for volume in volumes for disk in _of(volume))
+    return tuple([disk for volume in volumes for disk in _of(volume)])
 
 
 def conflict(first: Iterable[Disk], second: Iterable[Disk]) -> bool:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...models.kubernetes.csi_migration import PLUGINS
-from ...models.lazy_dataclass import dataclass
 from ..index.caches import Dependency, cached
 from .disks import Disk, disks
 from .migration import handle_of, plugin_of
@@ -40,8 +39,7 @@ class InlineVolume(NamedTuple):
     handle: str
 
 
-@dataclass(frozen=True, slots=True)
-class PodVolumes:
+class PodVolumes(NamedTuple):
     """The volumes of a pod that affect scheduling, in the pod's order; a claim may be used twice."""
 
     claims: tuple[ClaimUse, ...] = ()
@@ -79,10 +77,11 @@ class VolumeUses:
             if not info.pod.spec.volumes:
                 continue
             volumes = volumes_of_pod(info.pod)
-            if volumes != NOTHING:
+            if volumes is not NOTHING:
                 self.pods[info.index] = volumes
-                for key in dict.fromkeys(use.key for use in volumes.claims):
-                    users.setdefault(key, []).append(info.index)
+                for use in volumes.claims:
+                    if info.index not in (pods := users.setdefault(use.key, []))[-1:]:
+                        pods.append(info.index)
         self.users.update((key, (*self.users.get(key, ()), *pods)) for key, pods in users.items())
 
     def of(self, i: int) -> PodVolumes:
@@ -114,21 +113,23 @@ def uses_of(cluster: Cluster) -> VolumeUses:
 
 
 def volumes_of_pod(pod: Pod) -> PodVolumes:
-    """Return the volumes of a pod that affect scheduling."""
+    """Return the volumes of a pod that affect scheduling; `NOTHING` if it has none."""
+    namespace = pod.metadata.namespace
     claims: list[ClaimUse] = []
     inline: list[InlineVolume] = []
     for volume in pod.spec.volumes:
         if volume.persistent_volume_claim is not None:
             name = volume.persistent_volume_claim.claim_name
-            claims.append(ClaimUse(f"{pod.namespace}/{name}", name, ephemeral=False))
+            claims.append(ClaimUse(f"{namespace}/{name}", name, ephemeral=False))
         elif volume.ephemeral is not None:
             name = f"{pod.name}-{volume.name}"
-            claims.append(ClaimUse(f"{pod.namespace}/{name}", name, ephemeral=True))
+            claims.append(ClaimUse(f"{namespace}/{name}", name, ephemeral=True))
         elif (plugin := plugin_of(volume)) and PLUGINS[plugin].counted:
             handle = handle_of(volume, None)
             if handle:
                 inline.append(InlineVolume(plugin, handle))
-    return PodVolumes(tuple(claims), disks(pod.spec.volumes), tuple(inline))
+    own_disks = disks(pod.spec.volumes)
+    return PodVolumes(tuple(claims), own_disks, tuple(inline)) if claims or own_disks or inline else NOTHING
 
 
 def belongs_to(claim: PersistentVolumeClaim, pod: Pod) -> bool:

@@ -44,12 +44,12 @@ class Storage:
         snapshot = cluster.snapshot
         self._cluster = cluster
         self.claims: dict[str, storage.PersistentVolumeClaim] = {
-            claim.key: claim for claim in snapshot.persistent_volume_claims
+            claim.metadata.key: claim for claim in snapshot.persistent_volume_claims
         }
-        self.volumes: tuple[storage.PersistentVolume, ...] = tuple(
-            sorted(snapshot.persistent_volumes, key=lambda volume: volume.name)
-        )
-        self.volume_number = {volume.name: v for v, volume in enumerate(self.volumes)}
+        names = [volume.metadata.name for volume in snapshot.persistent_volumes]
+        order = sorted(range(len(names)), key=names.__getitem__)
+        self.volumes = tuple([snapshot.persistent_volumes[position] for position in order])
+        self.volume_number = {names[position]: v for v, position in enumerate(order)}
         self.classes: dict[str, storage.StorageClass] = {item.name: item for item in snapshot.storage_classes}
         self.drivers = {driver.name: driver.spec.storage_capacity for driver in snapshot.csi_drivers}
         self.capacities: dict[str, list[storage.CSIStorageCapacity]] = {}

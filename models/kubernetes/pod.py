@@ -21,6 +21,8 @@ FallbackCriterion = Literal["NodeProvisioningFailed", "PreemptionFailed"]
 TolerationOperator = Literal["Equal", "Exists", "Lt", "Gt"]
 TolerationEffect = Literal["", "NoSchedule", "PreferNoSchedule", "NoExecute"]
 
+TERMINAL_PHASES = ("Succeeded", "Failed")
+
 
 class ContainerPort(KubeModel):
     """A container's port; a `host_port` of 0 means that it uses no host port."""
@@ -308,7 +310,7 @@ class Pod(KubeObject):
     @property
     def is_terminal(self) -> bool:
         """Whether the pod has finished and uses nothing."""
-        return self.status.phase in ("Succeeded", "Failed")
+        return self.status.phase in TERMINAL_PHASES
 
     @property
     def is_terminating(self) -> bool:

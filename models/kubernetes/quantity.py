@@ -166,12 +166,14 @@ QuotaField = Annotated[
 
 def unit_ceil(quantity: Fraction) -> int:
     """Return the quantity in whole units, rounded up."""
-    return -((-quantity.numerator) // quantity.denominator)
+    numerator, denominator = quantity.as_integer_ratio()
+    return -(-numerator // denominator)
 
 
 def milli_ceil(quantity: Fraction) -> int:
     """Return the quantity in thousandths, rounded up."""
-    return -((-quantity.numerator * 1000) // quantity.denominator)
+    numerator, denominator = quantity.as_integer_ratio()
+    return -(-numerator * 1000 // denominator)
 
 
 def format_quantity(quantity: Fraction) -> str:

@@ -62,8 +62,8 @@ def preconditions(
     described = targets.union(drained)
     uids = defaultdict(list)
     for pod in snapshot.pods:
-        if pod.spec.node_name in described and pod.metadata.uid and not pod.is_terminal:
-            uids[pod.spec.node_name].append(pod.metadata.uid)
+        if (name := pod.spec.node_name) in described and (uid := pod.metadata.uid) and not pod.is_terminal:
+            uids[name].append(uid)
     return tuple(
         NodePrecondition(
             node=node.name,

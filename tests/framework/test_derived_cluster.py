@@ -22,6 +22,7 @@ from kubestow.framework.index.pod_columns import pod_column
 from kubestow.framework.index.podinfo import PodInfo
 from kubestow.framework.state.state import State
 from kubestow.framework.volumes.attachments import attachments_of
+from kubestow.framework.volumes.claims import claims_of
 from kubestow.framework.volumes.storage import storage_of
 from kubestow.models.lifecycle.replacements import with_replacements
 from kubestow.planners.simulate import round_planner
@@ -168,3 +169,5 @@ def test_added_pods_start_from_the_volumes_of_a_fresh_cluster():
     )
     np.testing.assert_equal(attachments_of(extended).volume_kinds, attachments_of(fresh).volume_kinds)
     assert attachments_of(first).volume_kinds.has_irregular.tolist() == before
+    for i in range(len(fresh.pods)):
+        assert claims_of(extended).of(i) == claims_of(fresh).of(i)
