@@ -11,12 +11,13 @@ from kubestow.instances.generators.generated import packing
 # Each case runs in a fork of one process that has imported everything. The fork signals itself when the named
 # progress step starts.
 SCRIPT = """
-import json, os, signal, sys, tempfile, threading, time
+import json, os, signal, sys, tempfile, threading, time, warnings
 from kubestow.cli import main
 from kubestow.reports.terminal.progress import ProgressReport
 from kubestow.solver.api import load_solver
 
 load_solver()
+warnings.filterwarnings("ignore", "This process .* is multi-threaded")  # libraries start idle threads
 
 def run(command, file, phase, number):
     sent = []
