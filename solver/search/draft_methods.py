@@ -103,12 +103,17 @@ class Patterns(RelaxedMethod):
         saving = 0.0
         if hint is not None and self._problem.has_drafts:
             saving = self._repair(tier, hint, start)
-        elif hint is not None and draft.relaxation is self._problem.relaxation(tier):
+        elif hint is not None and self._is_of_current_model(tier, draft):
             before = state.costs[: tier + 1]
             self._adopt(tier, hint)
             saving = state.refresh_costs()[: tier + 1] < before
         report(saving)
         return saving >= 1
+
+    def _is_of_current_model(self, tier: int, draft: _Draft) -> bool:
+        """Whether this thread may adopt a change of the draft, which another thread may have begun."""
+        self._problem.assignment(tier)  # `adopt` reads a hint in the model of the thread's last assignment
+        return draft.relaxation is self._problem.relaxation(tier)
 
     def _repair(self, tier: int, hint: Assignment, start: Assignment) -> float:
         """Make the changes from a start to a hint in the draft, which another thread may have changed too.
