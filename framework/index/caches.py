@@ -7,7 +7,7 @@ parts of the cluster have changed, and `invalidate` drops the caches that depend
 from collections.abc import Callable, Hashable
 from enum import Flag
 from functools import cached_property, wraps
-from typing import Any, Final, Protocol, TypeVarTuple, cast
+from typing import Any, Final, Protocol, cast
 
 
 class Dependency(Flag):
@@ -37,8 +37,6 @@ class CacheOwner(Protocol):
     caches: dict[Hashable, Any]
 
 
-Arguments = TypeVarTuple("Arguments")
-
 # The dependencies of each cached function and attribute. They are stored as integers, because operations on
 # flags are slow and a simulation invalidates caches in most of its steps.
 _FUNCTIONS: Final[dict[Hashable, int]] = {}
@@ -48,7 +46,7 @@ QUEUE_INDEPENDENT: Final[set[Hashable]] = set()
 """The functions that are cached with `any_queue`."""
 
 
-def cached[T, Owner: CacheOwner](
+def cached[T, Owner: CacheOwner, *Arguments](
     depends_on: Dependency, *, key: Callable[..., Hashable] | None = None, any_queue: bool = False
 ) -> Callable[[Callable[[Owner, *Arguments], T]], Callable[[Owner, *Arguments], T]]:
     """Cache a function whose first argument is a cluster. Its results are shared, and not copied.
