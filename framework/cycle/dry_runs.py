@@ -84,7 +84,7 @@ def screen(
         if run.shortages or not np.count_nonzero(promising):
             continue
         tested = promising
-        if (capacity := capacities.get(plugin) or plugin.as_capacity(run.data, state, i)) is not None:
+        if capacity := capacities.get(plugin) or run.capacity or plugin.as_capacity(run.data, state, i):
             capacities[plugin] = capacity
             tested = promising & ~capacity.nodes  # the arithmetic covers the others
             if not np.count_nonzero(tested):

@@ -23,7 +23,8 @@ def equivalence_key(cluster: Cluster, state: State, i: int) -> Hashable:
     Such pods are of one class, or differ only in unallocated claims with equal requests.
     """
     info = cluster.pods[i]
-    spec_ids = _claim_spec_ids(cluster, state, i) if info.pod.spec.resource_claims else None
+    has_claims = info.has_rare_fields and info.pod.spec.resource_claims
+    spec_ids = _claim_spec_ids(cluster, state, i) if has_claims else None
     return info.cls if spec_ids is None else (info.cls_ignoring_claims, spec_ids)
 
 

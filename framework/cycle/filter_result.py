@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints, representatives
 from ..definitions.status import SUCCESS, Code, Status
-from ..plugins.base import FilterPlugin, Verdicts
+from ..plugins.base import FilterPlugin, NodeCapacity, Verdicts
 from .cycle_state import CycleState
 from .node_filter import add_nominees
 
@@ -39,6 +39,8 @@ class FilterRun(NamedTuple):
         Whether the nominated pods were added to their nodes.
     shortages : sequence of (str, bool[N])
         For NodeResourcesFit, each reason with the nodes to which it applies.
+    capacity : NodeCapacity or None
+        The result of `FilterPlugin.as_capacity`, if the run has used it.
     """
 
     plugin: FilterPlugin
@@ -46,6 +48,7 @@ class FilterRun(NamedTuple):
     verdicts: Verdicts
     with_nominees: bool = False
     shortages: Sequence[tuple[str, Bools]] = ()
+    capacity: NodeCapacity | None = None
 
     def count_reasons(
         self, state: State, i: int, nodes: Bools, status_on: Callable[[int], Status], counts: Counter[str]

@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 def is_hopeless(framework: Framework, state: State, i: int, pdb_tracker: PdbTracker) -> bool:
     """Whether pod i's cycle is certain to fail and to change nothing. False leaves that open."""
-    cluster = framework.cluster
+    cluster, info = framework.cluster, framework.cluster.pods[i]
     # PostFilter may deallocate a claim, and a failure may withdraw a nomination.
     if (
-        cluster.pods[i].pod.spec.resource_claims
+        (info.has_rare_fields and info.pod.spec.resource_claims)
         or device_backed_resources(cluster, i)
         or i in state.nominated
     ):
@@ -42,6 +42,6 @@ def is_hopeless(framework: Framework, state: State, i: int, pdb_tracker: PdbTrac
             continue
         # A pod must also pass without the nominated pods. A verdict to which no victim matters is final.
         relevant = framework.relevant_pods(plugin, data, i)
-        if relevant is None or not relevant.below(cluster.pods[i].priority).size:
+        if relevant is None or not relevant.below(info.priority).size:
             nodes &= plugin.passing(data, state, i)
     return not np.count_nonzero(nodes)

@@ -76,6 +76,7 @@ class PotentialVictims:
         self._charges: defaultdict[int, dict[int, int]] = defaultdict(dict)
         self._lower_on: list[list[int] | None] = [None] * n_nodes  # as of that call; None if not listed yet
         self._pods_on: list[tuple[int, ...]] = [()] * n_nodes  # of any priority, as of that call
+        self._terminating: Bools = np.zeros(len(cluster.pods), dtype=np.bool_)  # likewise, if it matters
         self._usage: Ints = np.zeros((len(cluster.resources) + 1, n_nodes), dtype=np.int64)
         self.max_free = FreeCapacity(self._usage)
         self._is_stale: Bools = np.ones(n_nodes, dtype=np.bool_)
@@ -98,27 +99,30 @@ class PotentialVictims:
         dirty = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
         if depends_on_terminating(cluster):
-            self._is_stale[slice(None) if dirty is None else dirty] = True
+            marked = (state.terminating != self._terminating).nonzero()[0]
+            self._terminating[marked] = state.terminating[marked]
+            hosts = state.node_of[marked]
+            self._is_stale[hosts[hosts >= 0]] = True
         nodes = range(cluster.n_nodes) if dirty is None else set(dirty)
         changed = [n for n in nodes if pods_on[n] is not self._pods_on[n]]
+        is_bulk = len(changed) > max(_FEW_NODES, cluster.n_nodes // 4)
         for n in changed:
             self._pods_on[n] = pods_on[n]
-        if len(changed) > max(_FEW_NODES, cluster.n_nodes // 4):
-            self._is_stale[changed] = True
-            self._lower_on = [None] * cluster.n_nodes
+            earlier, self._lower_on[n] = self._lower_on[n], None
+            if is_bulk and earlier is None:
+                continue  # its row is stale already
+            # The queue is in order of priority, so most changes add a pod that is no potential victim.
+            if (lower := self._lower_priority_pods(n)) != earlier:
+                self._is_stale[n] = True
+                if not is_bulk:
+                    self._usage[:-1, n] = np.add.reduce(cluster.usage.take(lower, axis=0))
+                    self._usage[POD_SLOTS, n] = self.has_pods[n] = len(lower)
+        if is_bulk:
             pods = np.flatnonzero((state.node_of >= 0) & (self._importance.priorities < self._priority))
             self._usage[:] = 0
             np.add.at(self._usage[:-1].T, state.node_of[pods], cluster.usage[pods])
             self._usage[POD_SLOTS] = np.bincount(state.node_of[pods], minlength=cluster.n_nodes)
             self.has_pods = self._usage[POD_SLOTS] > 0
-            return
-        for n in changed:
-            earlier, self._lower_on[n] = self._lower_on[n], None
-            # The queue is in order of priority, so most changes add a pod that is no potential victim.
-            if (lower := self._lower_priority_pods(n)) != earlier:
-                self._is_stale[n] = True
-                self._usage[:-1, n] = np.add.reduce(cluster.usage.take(lower, axis=0))
-                self._usage[POD_SLOTS, n] = self.has_pods[n] = len(lower)
 
     def _follow_pdbs(self, state: State, pdb_tracker: PdbTracker) -> None:
         """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed.
@@ -149,8 +153,8 @@ class PotentialVictims:
             pods, n_violating, self.guards[n] = self._in_reprieve_order(state, pdb_tracker, n)
             if (missing := len(pods) - self.pods.shape[1]) > 0:
                 self.pods = np.pad(self.pods, ((0, 0), (0, missing)), constant_values=NO_POD)
-            row = self.pods[n]
-            row[: len(pods)], row[len(pods) :] = pods[::-1], NO_POD
+            row = pods[::-1] + [NO_POD] * (self.sizes.item(n) - len(pods))  # the rest is `NO_POD` already
+            self.pods[n, : len(row)] = row
             self.sizes[n] = len(pods)
             self.n_compliant[n] = len(pods) - n_violating
             self.versions[n] += 1

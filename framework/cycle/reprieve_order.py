@@ -38,15 +38,9 @@ def _guarded(cluster: Cluster, state: State, lower: Sequence[int], priority: int
     """Return the pods whose budgets a preemptor of this priority may not break (KEP-4664)."""
     if not _has_guards(cluster):
         return []
-    pods = cluster.pods
+    guards, terminating = cluster.guards.data, state.terminating.data
     # A pod that terminates already is not evicted again.
-    return [
-        j
-        for j in lower
-        if (guard := pods[j].min_priority_to_violate_pdb) is not None
-        and priority < guard
-        and not state.terminating[j]
-    ]
+    return [j for j in lower if priority < guards[j] and not terminating[j]]
 
 
 def protected(
@@ -65,16 +59,16 @@ def protected(
         protected_pods.update(j for j in lower if queue_class_of(cluster, j))
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
-    if guarded:
-        for j in reversed(lower):
-            if state.terminating[j] or j in protected_pods:
-                continue
-            charges = pdb_tracker.budgets_to_charge(j)
-            if j in guarded and any(used.get(b, 0) >= pdb_tracker.allowed[b] for b in charges):
-                protected_pods.add(j)
-                continue
-            for b in charges:
-                used[b] = used.get(b, 0) + 1
+    terminating, allowed = state.terminating.data, pdb_tracker.allowed
+    for j in reversed(lower) if guarded else ():
+        if terminating[j] or j in protected_pods:
+            continue
+        charges = pdb_tracker.budgets_to_charge(j)
+        if j in guarded and [b for b in charges if used.get(b, 0) >= allowed[b]]:
+            protected_pods.add(j)
+            continue
+        for b in charges:
+            used[b] = used.get(b, 0) + 1
     return frozenset(protected_pods)
 
 

@@ -155,6 +155,7 @@ class Framework:
         self._static_results: dict[Hashable, StaticResult] = {}
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
         self._has_only_built_in_plugins = all(map(BUILT_IN.issuperset, profile.points.values()))
+        self._none_rejected = np.zeros(cluster.n_nodes, dtype=np.uint8)
         self.last_failed = False
         self.resources_filter = next((p for p in self._filters if isinstance(p, NodeResourcesFit)), None)
         self.device_filter = next((p for p in self._filters if isinstance(p, DynamicResources)), None)
@@ -252,10 +253,9 @@ class Framework:
                 run = FilterRun(plugin, data, plugin.filter_passed(data, state, i, nodes))
             else:
                 run = FilterRun(plugin, data, plugin.filter_all(data, state, i))
-            if nominated and (nominees := self._relevant_nominees(plugin, data, state, i)) is not None:
+            if nominated and (repeated := self._with_nominees(run, state, i)):
                 without_nominees.append(run)
-                verdicts = verdicts_after(plugin, data, state, i, run.verdicts, nominees)
-                run = FilterRun(plugin, data, verdicts, with_nominees=True)
+                run = repeated
             result.add(run)
         for run in without_nominees:
             result.add(run)
@@ -272,14 +272,26 @@ class Framework:
         key = id(cycle.excluded_nodes), *identities
         return recently_used(self._static_results, key, make, _MAX_STATIC_RESULTS)
 
-    def _relevant_nominees(
-        self, plugin: FilterPlugin, data: Any, state: State, i: int
-    ) -> tuple[Ints, Ints] | None:
-        """Return pod i's competitors that matter to a filter, and their nodes; None if there are none."""
+    def _with_nominees(self, run: FilterRun, state: State, i: int) -> FilterRun | None:
+        """Repeat a filter's run with pod i's competitors on their nodes; None if none matters to it."""
+        plugin, data, verdicts = run.plugin, run.data, run.verdicts
         if plugin.scope is Scope.NODE or (relevant := self.relevant_pods(plugin, data, i)) is None:
             return None
-        pods, nodes = state.nominations.competitors_among(i, relevant.selection)
-        return (pods, nodes) if pods.size else None
+        capacity = plugin.as_capacity(data, state, i)
+        if capacity is None or not capacity.verdict:
+            pods, nodes = state.nominations.competitors_among(i, relevant.selection)
+            if not pods.size:
+                return None
+        else:  # its sums include the competitors, so only those on the other nodes remain
+            is_full = (capacity.spare < 0) & capacity.nodes & (verdicts == 0)
+            verdicts = verdicts + is_full.view(np.uint8) * capacity.verdict
+            if capacity.nodes.all():
+                return FilterRun(plugin, data, verdicts, with_nominees=True, capacity=capacity)
+            pods, nodes = state.nominations.competitors_among(i, relevant.selection)
+            remains = ~capacity.nodes[nodes]
+            pods, nodes = pods[remains], nodes[remains]
+        verdicts = verdicts_after(plugin, data, state, i, verdicts, (pods, nodes))
+        return FilterRun(plugin, data, verdicts, with_nominees=True, capacity=capacity)
 
     def filter_node(self, state: State, i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:
         """Return whether pod i may be bound to node n now: Filter without nominations, Reserve, PreBind.
@@ -425,9 +437,8 @@ class Framework:
             for plugin, data in cycle.active_filters:
                 if isinstance(plugin, NodeResourcesFit):
                     passed = plugin.fitting(data, plugin.free_capacity(state, i), passed)
-                elif (nominees := self._relevant_nominees(plugin, data, state, i)) is not None:
-                    none_rejected = np.zeros(len(passed), dtype=np.uint8)
-                    passed = passed & (verdicts_after(plugin, data, state, i, none_rejected, nominees) == 0)
+                elif run := self._with_nominees(FilterRun(plugin, data, self._none_rejected), state, i):
+                    passed = passed & (run.verdicts == 0)
         return passed
 
     def best_node_if_feasible(self, view: ClassView, state: State, i: int) -> int | None:

@@ -65,11 +65,14 @@ class NodeCapacity(NamedTuple):
         How much each pod takes; not negative. Preemptors share results if this is the same object.
     spare : int64[N]
         The amount left after adding the incoming pod and the nominated pods; negative if they do not fit.
+    verdict : int
+        The filter's verdict where they do not fit; 0 if it varies.
     """
 
     nodes: Bools
     usage: Ints
     spare: Ints
+    verdict: int = 0
 
 
 class Plugin:

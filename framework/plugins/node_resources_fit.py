@@ -65,7 +65,7 @@ class ResourceRequests:
     @cached_property
     def table(self) -> Ints:
         """The index and the amount of each resource; int64[R, 2]."""
-        return np.array([self.rows, self.amounts], dtype=np.int64).T
+        return np.array(self.rows + self.amounts, dtype=np.int64).reshape(2, -1).T
 
 
 @dataclass(slots=True, eq=False)

@@ -26,7 +26,7 @@ Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 
 from collections import Counter
 from collections.abc import Mapping
-from functools import reduce
+from functools import partial, reduce
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
@@ -181,14 +181,7 @@ class NodeVolumeLimits(FilterPlugin):
         """
         cluster = self.cluster
         n_exclusive_by_driver, has_irregular = attachments_of(cluster).volume_kinds
-        nominees, nominee_nodes = state.nominations.competitors_among(i, with_volumes(cluster))
-
-        def arriving(amounts: Ints) -> Ints:
-            """Sum an amount per pod over each node's nominated pods."""
-            totals: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
-            np.add.at(totals, nominee_nodes, amounts[nominees])
-            return totals
-
+        arriving = partial(state.nominations.competing_sum, i)
         headroom = self._headroom(data)
         stays_below_limit = headroom >= arriving(volume_counts(cluster))
         if has_irregular[i] or len(data.volumes.exclusive) != 1:
@@ -198,17 +191,17 @@ class NodeVolumeLimits(FilterPlugin):
                 nodes=stays_below_limit,
                 usage=_no_usage(cluster),
                 spare=np.zeros_like(headroom),
+                verdict=_FULL,
             )
 
         # The sum is exact on nodes that have the driver, and no running or nominated irregular volume.
-        regular = ~self._lacks_driver(data.volumes)
-        regular[nominee_nodes[has_irregular[nominees]]] = False
+        regular = ~self._lacks_driver(data.volumes) & (arriving(has_irregular) == 0)
         hosts = state.node_of[_irregular_pods(cluster)]
         regular[hosts[hosts >= 0]] = False
         driver, _, _ = data.volumes.exclusive[0]
         usage = n_exclusive_by_driver[driver]
         # On a node that stays below the limit, an inexact sum does no harm: `spare` is never negative there.
-        return NodeCapacity(nodes=stays_below_limit | regular, usage=usage, spare=headroom - arriving(usage))
+        return NodeCapacity(stays_below_limit | regular, usage, headroom - arriving(usage), _FULL)
 
     def _headroom(self, data: _Incoming) -> Ints:
         """Return how many more volumes each node can attach after the pod's; negative if they may not fit.
@@ -223,7 +216,8 @@ class NodeVolumeLimits(FilterPlugin):
         headroom: Ints = reduce(
             np.minimum, [limits[driver] - counts[driver] - n for driver, n in new.items()]
         )
-        headroom[self._lacks_driver(data.volumes)] = -1
+        if attachments_of(self.cluster).absent:
+            headroom[self._lacks_driver(data.volumes)] = -1
         return headroom
 
     def filter_after_changes(

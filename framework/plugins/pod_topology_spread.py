@@ -469,7 +469,7 @@ def _count(rule: _Rule, state: State) -> _Count:
     numbers = rule.eligible.numbers
     if not numbers.size:
         return _Count(rule, counts, -1, _INFINITE)
-    min_domain = numbers.item(counts[numbers].argmin())
+    min_domain = numbers.item((counts if len(numbers) == len(counts) else counts[numbers]).argmin())
     return _Count(rule, counts, min_domain, counts.item(min_domain))
 
 

@@ -123,6 +123,7 @@ class _GreedyRun:
         self._earlier_nominations: set[frozenset[tuple[int, int]]] = set()
         self._evicted: set[int] = set()
         self._expects_failure = False  # whether the last pod failed, so that the next probably will
+        self._unscreened: set[int] = set()  # the pods whose failure `is_hopeless` has not foreseen
         self.outcome = GreedyOutcome(self._state)
 
     def release(self, after: str) -> bool:
@@ -183,12 +184,14 @@ class _GreedyRun:
         if i not in state.nominated and key in self._failed_attempts:
             return
         framework = framework_for(self._cluster, i)
-        is_retry = self.outcome.passes > 1
-        if (self._expects_failure or is_retry) and is_hopeless(framework, state, i, self._pdb_tracker):
+        is_screened = (self._expects_failure or self.outcome.passes > 1) and i not in self._unscreened
+        if is_screened and is_hopeless(framework, state, i, self._pdb_tracker):
             self._failed_attempts.add(key)
             return
         cycle = schedule_one(framework, state, i, self._pdb_tracker)
         self._expects_failure = cycle.outcome == "unschedulable"
+        if is_screened and self._expects_failure:
+            self._unscreened.add(i)
         if cycle.outcome == "unschedulable" and i not in state.nominated:
             self._failed_attempts.add(key)
         if cycle.outcome == "nominated":

@@ -20,7 +20,7 @@ from ...models.lazy_dataclass import dataclass
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import recently_used
 from ..index.pod_columns import pod_column
-from .dirty_nodes import DirtyNodes
+from .dirty_nodes import NEVER, DirtyNodes, Moment
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -30,6 +30,14 @@ if TYPE_CHECKING:
 
 _MAX_PRIORITIES: Final = 8
 """The number of priorities cached; the least recently used are dropped first."""
+
+_MAX_SUMS: Final = 16
+"""Likewise for the results of `competing_sum`."""
+
+_FEW_CHANGES: Final = 32
+"""Up to this many changed nodes are summed individually."""
+
+_NO_SUMS: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -52,6 +60,15 @@ class NominatedUsage:
         column = self.usage[:, n]
         (np.add if by > 0 else np.subtract)(column, usage, column)
         self.count[n] += by
+
+
+@dataclass(slots=True, eq=False)
+class _Sums:
+    """The `totals` of `amounts` by node at a `moment`. Holding `amounts` keeps its id valid as a key."""
+
+    amounts: Ints | Bools
+    totals: Ints
+    moment: Moment
 
 
 class Nominees(NamedTuple):
@@ -82,6 +99,7 @@ class Nominations:
         "_pods",
         "_pods_on",
         "_priorities",
+        "_sums",
         "_usage",
         "_usage_by_min_priority",
         "dirty_nodes",
@@ -100,6 +118,7 @@ class Nominations:
         self._priorities = pod_priorities(cluster)
         self._min_priority = 0  # no nominated pod has a lower one
         self._usage_by_min_priority: dict[int, NominatedUsage] = {}
+        self._sums: dict[tuple[int, int, int], _Sums] = {}
         self.in_flight: frozenset[int] = frozenset()
         self.dirty_nodes = DirtyNodes()
 
@@ -193,6 +212,24 @@ class Nominations:
             total.change(self.node_of[i], self._usage_of(i), -1)
         return total
 
+    def competing_sum(self, i: int, amounts: Ints | Bools) -> Ints:
+        """Sum a shared array of amounts by pod over pod i's competitors on each node; int64[N].
+
+        The result is read-only, and valid until the next call.
+        """
+        is_nominated = i in self.node_of  # it ignores its own nomination, so its sums are not shared
+        key = self._pods[i].priority, id(amounts), i if is_nominated else -1
+        entry = recently_used(self._sums, key, lambda: _Sums(amounts, _NO_SUMS, NEVER), _MAX_SUMS)
+        changed, entry.moment = self.dirty_nodes.since(entry.moment), self.dirty_nodes.moment
+        if changed is None or len(changed) > _FEW_CHANGES:
+            pods, nodes = self.competitors_among(i, np.fromiter(self.node_of, np.int64, len(self.node_of)))
+            entry.totals = np.zeros(self._n_nodes, dtype=np.int64)
+            np.add.at(entry.totals, nodes, amounts[pods].astype(np.int64))
+        else:
+            for n in changed:
+                entry.totals[n] = sum(map(amounts.item, self.competitors_on(i, n).pods))
+        return entry.totals
+
     def _priority(self, j: int) -> int:
         return 0 if j in self.in_flight else self._pods[j].priority
 
@@ -229,6 +266,7 @@ class Nominations:
         other._node_array = self._node_array.copy()
         other._nominees = self._nominees  # it is replaced, never changed
         other._usage_by_min_priority = {}  # most copies never need it
+        other._sums = {}
         other.in_flight = self.in_flight
         other.dirty_nodes = DirtyNodes()
         return other
