@@ -70,8 +70,7 @@ def with_pods_running(snapshot: Snapshot, plan: Plan, nodes: Mapping[str, str]) 
 
 def _with_volumes_bound(snapshot: Snapshot, objects: PlanObjects, started: Mapping[str, str]) -> Snapshot:
     keys = {key for pod in objects.pods if pod.pod in started for key in pod.volume_claims}
-    claims = {claim.key: claim for claim in snapshot.persistent_volume_claims}
-    volumes = {volume.name: volume for volume in snapshot.persistent_volumes}
+    claims, volumes = snapshot.volume_claims_by_key, snapshot.volumes_by_name
     nodes, provisioner = {node.name: node for node in snapshot.nodes}, NewVolumes(snapshot)
     bindings = (
         provisioner.provision_on(claims[item.claim], nodes[item.node])

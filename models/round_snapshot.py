@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import fields
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from .snapshot import Snapshot
 
@@ -12,6 +12,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
 
     from .kubernetes.pod import Pod
+
+_CACHED: Final = [name for name, member in vars(Snapshot).items() if isinstance(member, cached_property)]
 
 
 class RoundSnapshot(Snapshot):
@@ -37,7 +39,7 @@ class RoundSnapshot(Snapshot):
         """Return a snapshot with other pods, and other values of some attributes."""
         snapshot = object.__new__(cls)
         vars(snapshot).update(vars(base), **values, _read_pods=read_pods)
-        for name in ("pods", "pod_positions"):
+        for name in ("pods", *_CACHED):
             vars(snapshot).pop(name, None)
         return snapshot
 

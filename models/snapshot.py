@@ -6,11 +6,11 @@ nothing derived from them; derived numbers are in `framework.index.cluster`.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field
 from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from .eviction_limits import EvictionLimits
 from .imposed_rules import ImposedRule
@@ -217,6 +217,27 @@ class Snapshot:
     def pending_pods(self) -> tuple[Pod, ...]:
         """The unfinished pods without a node, including those that are gated or terminating."""
         return tuple([pod for pod in self.pods if not (pod.spec.node_name or pod.is_terminal)])
+
+    @cached_property
+    def volume_claims_by_key(self) -> Mapping[str, PersistentVolumeClaim]:
+        """The PersistentVolumeClaims, by key."""
+        return {claim.metadata.key: claim for claim in self.persistent_volume_claims}
+
+    @cached_property
+    def volumes_by_name(self) -> Mapping[str, PersistentVolume]:
+        """The PersistentVolumes, by name."""
+        return {volume.metadata.name: volume for volume in self.persistent_volumes}
+
+    def derived[T](self, compute: Callable[[Snapshot], T]) -> T:
+        """Return the result of a top-level function, which runs once for each snapshot; shared."""
+        if compute not in self._derived:
+            self._derived[compute] = compute(self)
+        value: T = self._derived[compute]
+        return value
+
+    @cached_property
+    def _derived(self) -> dict[object, Any]:
+        return {}
 
     def pods_named(self, keys: Iterable[str | None]) -> list[Pod]:
         """Return those of some pods that exist, in input order. Only the first call reads all pods."""

@@ -115,6 +115,7 @@ class FilterResult:
         self.static = static
         self.runs = static.runs.copy()
         self.passed: Bools = static.passed if cycle.rejected is None else np.zeros_like(static.passed)
+        self._may_fail = False  # whether a rejection may be an error; the static filters have none
         self._n_passed = static.n_passed if cycle.rejected is None else 0
         self._rejections = static.rejections.copy()  # with the nodes that no earlier run rejected, if any
 
@@ -125,6 +126,7 @@ class FilterResult:
             self.passed = self.passed ^ rejected
             self._n_passed -= n_rejected
             self._rejections.append((run, rejected))
+            self._may_fail |= Code.ERROR in run.plugin.codes
 
     @cached_property
     def codes(self) -> NDArray[np.int8]:
@@ -144,7 +146,8 @@ class FilterResult:
             return ~mask if self.cycle_state.rejected.code is code else mask
         if code is STATUS_OUTSIDE.code and self.cycle_state.excluded_nodes is not None:
             mask |= self.cycle_state.excluded_nodes
-        for run, nodes in self._rejections:
+        first = 0 if code is Code.UNRESOLVABLE else len(self.static.rejections)  # they have no other code
+        for run, nodes in self._rejections[first:]:
             if (n_verdicts := run.plugin.codes.count(code)) == len(run.plugin.codes) - 1:
                 mask |= nodes
             elif n_verdicts:
@@ -199,7 +202,7 @@ class FilterResult:
         if rejection is not None:
             failed = rejection.code is Code.ERROR
             return f'running PreFilter plugin "{rejection.plugin}": {rejection.message}' if failed else ""
-        if not any(Code.ERROR in run.plugin.codes for run, _ in self._rejections):
+        if not self._may_fail:
             return ""
         rejected = _restricted(self.nodes_with(Code.ERROR), within)
         if not np.count_nonzero(rejected):

@@ -42,6 +42,9 @@ class CacheOwner(Protocol):
 _FUNCTIONS: Final[dict[Hashable, int]] = {}
 _ATTRIBUTES: Final[dict[str, int]] = {}
 
+_EMPTY: Final[dict[Hashable, Any]] = {}
+_MISSING: Final = object()
+
 QUEUE_INDEPENDENT: Final[set[Hashable]] = set()
 """The functions that are cached with `any_queue`."""
 
@@ -72,12 +75,10 @@ def cached[T, Owner: CacheOwner, *Arguments](
 
         def keyed(owner: Owner, *arguments: *Arguments) -> Any:
             entry = arguments if key is None else key(owner, *arguments)
-            try:
-                return owner.caches[wrapper][entry]
-            except KeyError:
-                pass
-            value = compute(owner, *arguments)
-            owner.caches.setdefault(wrapper, {})[entry] = value
+            # Most keys are asked for only once or twice, so a miss must not cost an exception.
+            if (value := owner.caches.get(wrapper, _EMPTY).get(entry, _MISSING)) is _MISSING:
+                value = compute(owner, *arguments)
+                owner.caches.setdefault(wrapper, {})[entry] = value
             return value
 
         # A function of the cluster alone stores one value. Any other stores a dictionary of values by key.

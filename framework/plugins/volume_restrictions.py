@@ -66,8 +66,11 @@ class VolumeRestrictions(FilterPlugin):
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)
 
     def is_state_independent(self, i: int) -> bool:
-        """Whether the pod has no volumes that affect scheduling."""
-        return uses_of(self.cluster).of(i) is NOTHING
+        """Whether the pod has neither a disk nor a ReadWriteOncePod claim."""
+        if (uses := uses_of(self.cluster).of(i)) is NOTHING:
+            return True
+        claims = (storage_of(self.cluster).claims.get(use.key) for use in uses.named_claims)
+        return not uses.disks and all(c and "ReadWriteOncePod" not in c.spec.access_modes for c in claims)
 
     def pre_filter(self, state: State, i: int) -> _VolumeConflicts | Status | None:
         """Find conflicting pods; skip a pod without disks whose exclusive claims are unused."""

@@ -122,14 +122,13 @@ class Binder:
         if not (request.pinned or request.unmatched):
             return self._bound_verdicts(request)
         n_nodes = self._cluster.n_nodes
-        failures: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         # Start from the verdicts if every claim had to be provisioned, where the first failure counts. Then
         # correct them on the nodes where an existing volume can be bound instead.
-        for requirements in (
-            *(claim.requirements for claim in request.pinned),
-            *(claim.requirements for claim, _ in request.unmatched),
-        ):
-            failures += provisioning_verdicts(self._cluster, requirements) * (failures == 0).view(np.uint8)
+        claims = (*request.pinned, *[claim for claim, _ in request.unmatched])
+        first, *later = [provisioning_verdicts(self._cluster, claim.requirements) for claim in claims]
+        failures = first.copy()
+        for verdicts in later:
+            failures += verdicts * (failures == 0).view(np.uint8)
         nodes_with_volume = [
             self._nodes_with_volume(claim, free_volumes) for claim, free_volumes in request.unmatched
         ]
@@ -144,7 +143,7 @@ class Binder:
         elif nodes_with_volume:
             for n in ((failures != 0) & reduce(np.logical_or, nodes_with_volume)).nonzero()[0].tolist():
                 failures[n], _ = self._bind(request, n)
-        return self._bound_verdicts(request) | failures
+        return self._bound_verdicts(request) | failures if request.accessible or request.missing else failures
 
     def verdict(self, request: BindingRequest, n: int) -> int:
         """Return one node's verdict."""

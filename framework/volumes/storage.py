@@ -43,13 +43,10 @@ class Storage:
     def __init__(self, cluster: Cluster) -> None:
         snapshot = cluster.snapshot
         self._cluster = cluster
-        self.claims: dict[str, storage.PersistentVolumeClaim] = {
-            claim.metadata.key: claim for claim in snapshot.persistent_volume_claims
-        }
-        names = [volume.metadata.name for volume in snapshot.persistent_volumes]
-        order = sorted(range(len(names)), key=names.__getitem__)
-        self.volumes = tuple([snapshot.persistent_volumes[position] for position in order])
-        self.volume_number = {names[position]: v for v, position in enumerate(order)}
+        self.claims = dict(snapshot.volume_claims_by_key)
+        names = sorted(snapshot.volumes_by_name)
+        self.volumes = tuple(map(snapshot.volumes_by_name.__getitem__, names))
+        self.volume_number = {name: v for v, name in enumerate(names)}
         self.classes: dict[str, storage.StorageClass] = {item.name: item for item in snapshot.storage_classes}
         self.drivers = {driver.name: driver.spec.storage_capacity for driver in snapshot.csi_drivers}
         self.capacities: dict[str, list[storage.CSIStorageCapacity]] = {}

@@ -145,10 +145,6 @@ class _PodReferences:
         }
 
     @cached_property
-    def _claims(self) -> dict[str, PersistentVolumeClaim]:
-        return {item.key: item for item in self._snapshot.persistent_volume_claims}
-
-    @cached_property
     def _csi(self) -> set[str]:
         return {item.name for item in self._snapshot.persistent_volumes if item.spec.csi is not None}
 
@@ -200,7 +196,7 @@ class _PodReferences:
             source = volume.persistent_volume_claim
             if source is not None or volume.ephemeral is not None:
                 name = source.claim_name if source is not None else f"{pod.name}-{volume.name}"
-                if (claim := self._claims.get(f"{pod.namespace}/{name}")) is not None:
+                if (claim := self._snapshot.volume_claims_by_key.get(f"{pod.namespace}/{name}")) is not None:
                     yield claim
 
     def _open_claims(self, pod: Pod) -> Iterator[ResourceClaimSpec]:

@@ -63,7 +63,7 @@ def create_pods(translation: Translation) -> None:
         and _is_waiting(item)
         and not table.row_of(item).manages  # as for a Deployment, those pods need --expand
     ]
-    claims = {claim.key: claim for claim in snapshot.persistent_volume_claims}
+    claims = dict(snapshot.volume_claims_by_key)
     for item in waiting:
         for pod_set in item.spec.reduced_pod_sets:
             for claim in shared_claims(item, pod_set).values():

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from functools import cached_property
+from itertools import chain
 from typing import Final
 
 from ..input_gaps import gap_of_unlisted, unlisted_cause
@@ -116,9 +117,8 @@ class UnmodelledRules:
 
     def __init__(self, snapshot: Snapshot, new_objects: Iterable[KubeObject] = ()) -> None:
         self._snapshot = snapshot
-        fields = (name for kind, name in OBJECT_FIELDS.items() if kind != "Pod")
-        self._objects: list[KubeObject] = [item for name in fields for item in getattr(snapshot, name)]
-        self._objects += (*snapshot.custom_resources, *new_objects)
+        self._new_objects = tuple(new_objects)
+        self._objects = [*_objects_except_pods(snapshot), *self._new_objects]
         self._inherited: dict[int, tuple[set[str], set[str]]] = {}  # names and scopes, by an object's id
 
     def names(self, pod: Pod, *, deleted: bool = False) -> list[str]:
@@ -223,7 +223,8 @@ class UnmodelledRules:
     @cached_property
     def _names_by_object(self) -> dict[int, list[str]]:
         """The rules of the objects that have any, by id. On most clusters there are none."""
-        return {id(item): names for item in self._objects if (names := names_on(item))}
+        with_rules = (*self._snapshot.derived(_objects_with_rules), *self._new_objects)
+        return {id(item): names for item in with_rules if (names := names_on(item))}
 
     def _inherited_from(self, start: KubeObject) -> tuple[set[str], set[str]]:
         if id(start) not in self._inherited:
@@ -277,9 +278,26 @@ class UnmodelledRules:
                 if project is TRAINER:  # its pods would compete with all others
                     yield _ALL_PODS, "", spec.kind
         yield from ((project.name, "", name) for project, name in newer_releases(self._snapshot))
-        for pod in self._snapshot.pods:
-            if (names := pod.metadata.annotations.get(UNMODELLED)) and not pod.is_terminal:
-                yield from ((_ALL_PODS, "", name) for name in names.split() if _restricts_others(pod, name))
+        yield from ((_ALL_PODS, "", name) for name in self._snapshot.derived(_rules_against_other_pods))
+
+
+def _objects_except_pods(snapshot: Snapshot) -> list[KubeObject]:
+    fields = (*(name for kind, name in OBJECT_FIELDS.items() if kind != "Pod"), "custom_resources")
+    return list(chain.from_iterable(getattr(snapshot, name) for name in fields))
+
+
+def _objects_with_rules(snapshot: Snapshot) -> list[KubeObject]:
+    return list(filter(names_on, _objects_except_pods(snapshot)))
+
+
+def _rules_against_other_pods(snapshot: Snapshot) -> set[str]:
+    return {
+        name
+        for pod in snapshot.pods
+        if (names := pod.metadata.annotations.get(UNMODELLED)) and not pod.is_terminal
+        for name in names.split()
+        if _restricts_others(pod, name)
+    }
 
 
 def _restricts_others(pod: Pod, name: str) -> bool:

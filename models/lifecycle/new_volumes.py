@@ -274,8 +274,7 @@ def bound(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Binding:
 
 def with_bindings(snapshot: Snapshot, bindings: Iterable[Binding]) -> Snapshot:
     """Return a snapshot with some bound claims and their volumes, which replace those of the same name."""
-    claims = {claim.key: claim for claim in snapshot.persistent_volume_claims}
-    volumes = {volume.name: volume for volume in snapshot.persistent_volumes}
+    claims, volumes = dict(snapshot.volume_claims_by_key), dict(snapshot.volumes_by_name)
     for claim, volume in bindings:
         claims[claim.key], volumes[volume.name] = claim, volume
     return replace(

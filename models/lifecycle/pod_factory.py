@@ -145,7 +145,7 @@ class PodFactory:
         self._groups = {item.key: item for item in snapshot.pod_groups}
         self._composites = {item.key: item for item in snapshot.composite_pod_groups}
         self._resource_claims = {item.key: item for item in snapshot.resource_claims}
-        self._volume_claims = {item.key: item for item in snapshot.persistent_volume_claims}
+        self._volume_claims = dict(snapshot.volume_claims_by_key)
         self._new_volume_claims: set[str] = set()
         # Each value is an old pod and its replacement. Keeping the old pod keeps the ids in the key valid.
         self._replacements: dict[Hashable, tuple[Pod, Pod]] = {}

@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ..kubernetes.pod import Pod
-    from ..kubernetes.storage import PersistentVolume, PersistentVolumeClaim
     from ..snapshot import Snapshot
 
 _HOSTNAME: Final = "kubernetes.io/hostname"
@@ -64,20 +63,12 @@ class VolumeDoubts:
     def _overdue(self) -> OverdueClaims:
         return OverdueClaims(self._snapshot)
 
-    @cached_property
-    def _claims(self) -> dict[str, PersistentVolumeClaim]:
-        return {claim.metadata.key: claim for claim in self._snapshot.persistent_volume_claims}
-
-    @cached_property
-    def _volumes(self) -> dict[str, PersistentVolume]:
-        return {volume.metadata.name: volume for volume in self._snapshot.persistent_volumes}
-
     def _driver_of(self, key: str) -> str:
         """Return the CSI driver of a claim; empty unless it is known to have one."""
-        if (claim := self._claims.get(key)) is None:
+        if (claim := self._snapshot.volume_claims_by_key.get(key)) is None:
             return ""
         if claim.spec.volume_name:
-            volume = self._volumes.get(claim.spec.volume_name)
+            volume = self._snapshot.volumes_by_name.get(claim.spec.volume_name)
             return volume.spec.csi.driver if volume and volume.spec.csi else ""
         classes = self._snapshot.storage_classes
         class_name = storage.class_of_claim(claim, storage.default_storage_class(classes))
@@ -110,9 +101,9 @@ class VolumeDoubts:
 
     def _is_multi_attached(self, key: str, driver: str) -> bool:
         """Whether several pods use a claim, although only one of several nodes can attach its volume."""
-        snapshot, claim = self._snapshot, self._claims[key]
+        snapshot, claim = self._snapshot, self._snapshot.volume_claims_by_key[key]
         declared = (item.spec.attach_required for item in snapshot.csi_drivers if item.name == driver)
-        volume = self._volumes.get(claim.spec.volume_name or "")
+        volume = self._snapshot.volumes_by_name.get(claim.spec.volume_name or "")
         return bool(
             len(snapshot.nodes) > 1
             and next(declared, driver in _DISK_DRIVERS)

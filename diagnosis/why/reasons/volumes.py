@@ -34,8 +34,7 @@ RWOP = "ReadWriteOncePod"
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield the rules of the pods' volumes."""
     snapshot = subject.cluster.snapshot
-    claims = {item.key: item for item in snapshot.persistent_volume_claims}
-    volumes = {item.name: item for item in snapshot.persistent_volumes}
+    claims, volumes = snapshot.volume_claims_by_key, snapshot.volumes_by_name
     for info in subject.infos:
         if not any(is_filtered_by(subject, info, name) for name in _PLUGINS):
             continue
