@@ -12,6 +12,7 @@ point in a log of changes.
 """
 
 from collections import defaultdict
+from collections.abc import Collection
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
@@ -98,12 +99,9 @@ class PotentialVictims:
         cluster, pods_on = state.cluster, state.pods_by_node
         dirty = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
-        if depends_on_terminating(cluster):
-            marked = (state.terminating != self._terminating).nonzero()[0]
-            self._terminating[marked] = state.terminating[marked]
-            hosts = state.node_of[marked]
-            self._is_stale[hosts[hosts >= 0]] = True
         nodes = range(cluster.n_nodes) if dirty is None else set(dirty)
+        if depends_on_terminating(cluster):
+            self._follow_terminating(state, nodes)
         changed = [n for n in nodes if pods_on[n] is not self._pods_on[n]]
         is_bulk = len(changed) > max(_FEW_NODES, cluster.n_nodes // 4)
         for n in changed:
@@ -123,6 +121,18 @@ class PotentialVictims:
             np.add.at(self._usage[:-1].T, state.node_of[pods], cluster.usage[pods])
             self._usage[POD_SLOTS] = np.bincount(state.node_of[pods], minlength=cluster.n_nodes)
             self.has_pods = self._usage[POD_SLOTS] > 0
+
+    def _follow_terminating(self, state: State, nodes: Collection[int]) -> None:
+        """Invalidate those of some nodes on which a pod was marked as terminating, or is no longer."""
+        now, before = state.terminating.data, self._terminating.data
+        if len(nodes) > _FEW_NODES:
+            marked = (state.terminating != self._terminating).nonzero()[0].tolist()
+        else:
+            marked = [j for n in nodes for j in state.pods_by_node[n] if now[j] != before[j]]
+        for j in marked:
+            before[j] = now[j]
+            if (n := state.node_of.item(j)) >= 0:
+                self._is_stale[n] = True
 
     def _follow_pdbs(self, state: State, pdb_tracker: PdbTracker) -> None:
         """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed.

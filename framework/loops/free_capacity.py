@@ -13,9 +13,12 @@ def exclude_short_nodes(passed: Bools, free: DenseTable, demands: Table) -> None
     """Clear the nodes of a mask that lack a pod slot, or the amount in a row (resource, amount)."""
     for k in range(len(demands) + 1):
         r, amount = (demands[k, 0], demands[k, 1]) if k < len(demands) else (len(free) - 1, 1)
-        row = free[r]
+        row, has_node = free[r], False
         for n in range(len(passed)):
             passed[n] &= row[n] >= amount
+            has_node |= passed[n]
+        if not has_node:
+            return
 
 
 def update_free_capacity(

@@ -31,20 +31,22 @@ class Overdue(NamedTuple):
     seconds: int | None
 
 
+def _unbound_claims(snapshot: Snapshot) -> tuple[dict[str, storage.PersistentVolumeClaim], dict[str, str]]:
+    """Return the claims without a volume, and their provisioners, by key."""
+    unbound = {
+        key: claim for key, claim in snapshot.volume_claims_by_key.items() if not claim.spec.volume_name
+    }
+    by_class = {item.name: item.provisioner for item in snapshot.storage_classes}
+    default = storage.default_storage_class(snapshot.storage_classes)
+    return unbound, {key: by_class.get(storage.class_of_claim(c, default), "") for key, c in unbound.items()}
+
+
 class OverdueClaims:
     """The overdue claims of one snapshot."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
-        self._unbound = {
-            each.key: each for each in snapshot.persistent_volume_claims if not each.spec.volume_name
-        }
-        by_class = {item.name: item.provisioner for item in snapshot.storage_classes}
-        default = storage.default_storage_class(snapshot.storage_classes)
-        self._provisioners = {
-            key: by_class.get(storage.class_of_claim(claim, default), "")
-            for key, claim in self._unbound.items()
-        }
+        self._unbound, self._provisioners = snapshot.derived(_unbound_claims)
 
     def of(self, pod: Pod) -> Overdue | None:
         """Return the overdue claims of a pending pod, if it has any."""
@@ -73,6 +75,6 @@ class OverdueClaims:
 
     @cached_property
     def _by_provisioner(self) -> dict[str, Overdue]:
-        pods = (pod for pod in reversed(self._snapshot.pods) if pod.spec.volumes and not pod.spec.node_name)
+        pods = (pod for pod in reversed(self._snapshot.pending_pods) if pod.spec.volumes)
         overdue = filter(None, map(self.of, filter(is_active, pods)))
         return {each.provisioner: each for each in overdue if each.provisioner}
