@@ -37,6 +37,9 @@ class ScopedList[T](UserList[T]):
     def __iter__(self) -> Iterator[T]:
         return iter(self.data)
 
+    def __bool__(self) -> bool:
+        return bool(self._permanent or (_ADDITIONS.get() and _added_to(self)))
+
     def including(self, item: T) -> AbstractContextManager[None]:
         """Append an item for the duration of a block."""
         return _adding(self, item)

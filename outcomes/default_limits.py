@@ -118,6 +118,7 @@ class DefaultLimits:
         self._protected_victims, evictions = harm.protected_victims, dict(harm.pdb_evictions)
         self._pdbs = eviction_budgets(cluster) if self._applies else ()
         self.caps = [max(pdb.allowed, evictions.get(pdb.key, 0)) for pdb in self._pdbs]
+        self._accepted: frozenset[int] = frozenset()  # the latest victims that were within the limits
         self._violable = [
             not self._applies or evictions.get(pdb.key, 0) > pdb.allowed for pdb in budgets(cluster)
         ]
@@ -152,8 +153,13 @@ class DefaultLimits:
 
     def exceeded_by(self, victims: Collection[int]) -> tuple[list[int], dict[int, int]]:
         """Return the protected pods among some victims, and their number under each cap that they exceed."""
+        if (key := frozenset(victims)) == self._accepted:  # a plan is checked several times
+            return [], {}
         counts = sorted(Counter(b for v in victims for b in self.caps_of(v)).items())
-        return sorted(filter(self.protects, victims)), {b: n for b, n in counts if n > self.caps[b]}
+        excess = sorted(filter(self.protects, victims)), {b: n for b, n in counts if n > self.caps[b]}
+        if not any(excess):
+            self._accepted = key
+        return excess
 
     def excesses(self, victims: Collection[int]) -> Iterator[str]:
         """Yield a message for each limit that a set of evictions exceeds."""

@@ -72,8 +72,9 @@ def lost_capacity(filters: PodFilters) -> tuple[Fact, ...]:
         return ()
     if np.count_nonzero(fitting := filters.feasible(nodes)):
         return (_about_issues(cluster, "would-fit", fitting),)
-    is_large = (cluster.allocatable >= np.array(cluster.pods[filters.pod].request)[:, None]).all(axis=0)
-    down = nodes & _down(cluster) & is_large
+    if not np.count_nonzero(down := nodes & _down(cluster)):
+        return ()
+    down &= (cluster.allocatable >= np.array(cluster.pods[filters.pod].request)[:, None]).all(axis=0)
     return (_about_issues(cluster, "lost-nodes", down),) if down.any() else ()
 
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
-from ..index.caches import Dependency, cached, recently_used
+from ..index.caches import Dependency, ProbationCache, cached
 from ..loops.active import Loops, loops_for
 from ..loops.dry_runs import EARLINESS, MAX_RESOURCES, WEIGHT
 from ..plugins.base import NodeCapacity
@@ -254,12 +254,12 @@ def dry_run_table(inputs: DryRunInputs) -> DryRunTable:
     """Return the table of the preemptors that are like one; it is empty if there was none lately."""
     requests, usages = inputs.requests, (id(capacity.usage) for capacity in inputs.capacities)
     key = inputs.victims, tuple(requests.rows), tuple(requests.amounts), *usages
-    return recently_used(_tables(inputs.state.cluster), key, lambda: DryRunTable(inputs), _MAX_TABLES)
+    return _tables(inputs.state.cluster).get(key, lambda: DryRunTable(inputs))
 
 
 @cached(Dependency.NODES | Dependency.PODS | Dependency.START_TIMES)
-def _tables(cluster: Cluster) -> dict[Hashable, DryRunTable]:
-    return {}
+def _tables(cluster: Cluster) -> ProbationCache[Hashable, DryRunTable]:
+    return ProbationCache(_MAX_TABLES)
 
 
 def _node_inputs(inputs: DryRunInputs, nodes: Ints) -> Ints:

@@ -30,7 +30,7 @@ import numpy as np
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Status
-from ..index.caches import recently_used
+from ..index.caches import ProbationCache
 from ..loops.active import loops_for
 from ..loops.node_ranks import INFEASIBLE
 from ..plugins.base import LocalFilter, Plugin, Scope, ScorePlugin
@@ -398,7 +398,6 @@ class ClassViews:
     __slots__ = (
         "_changed_nodes",
         "_loads",
-        "_max_views",
         "_number_of_class",
         "_number_of_key",
         "_profile",
@@ -413,13 +412,13 @@ class ClassViews:
         self._scorers = scorers
         self._profile = profile
         self._static = StaticScores(scorers, profile, name_ranks)
-        self._views: dict[int, ClassView] = {}
         # A view has the number of the first class that used it.
         self._number_of_class: dict[int, int] = {}
         self._number_of_key: dict[Hashable, int] = {}
         self._changed_nodes = DirtyNodes()
         self._loads = LoadCache()
-        self._max_views = max(_MIN_VIEWS, max_bytes // (_BYTES_PER_NODE * max(len(name_ranks), 1)))
+        max_views = max(_MIN_VIEWS, max_bytes // (_BYTES_PER_NODE * max(len(name_ranks), 1)))
+        self._views: ProbationCache[int, ClassView] = ProbationCache(max_views)
 
     def __len__(self) -> int:
         return len(self._views)
@@ -442,6 +441,6 @@ class ClassViews:
             view = new_view()
             number = cls if view.key is None else self._number_of_key.setdefault(view.key, cls)
             self._number_of_class[cls] = number
-        view = recently_used(self._views, number, lambda: view or new_view(), self._max_views)
+        view = self._views.get(number, lambda: view or new_view())
         view.refresh(number, cycle_state, state, self._changed_nodes, self._loads)
         return view

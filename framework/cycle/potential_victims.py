@@ -159,7 +159,7 @@ class PotentialVictims:
 
     def prepare(self, state: State, pdb_tracker: PdbTracker, nodes: Ints) -> None:
         """Compute the rows of those of the given nodes that have no valid one."""
-        for n in nodes[self._is_stale[nodes]].tolist():
+        for n in nodes[self._is_stale.take(nodes)].tolist():
             pods, n_violating, self.guards[n] = self._in_reprieve_order(state, pdb_tracker, n)
             if (missing := len(pods) - self.pods.shape[1]) > 0:
                 self.pods = np.pad(self.pods, ((0, 0), (0, missing)), constant_values=NO_POD)

@@ -224,7 +224,7 @@ class _CandidateSearch:
 
     def try_nodes(self, nodes: Ints) -> bool:
         """Try the next promising nodes, the plain ones in a batch; return whether the search has ended."""
-        is_undecided = self._screening.special[nodes]
+        is_undecided = self._screening.special.take(nodes)
         batch = None
         if self._screening.inputs is None or np.count_nonzero(is_undecided) == len(nodes):
             helps, is_compliant = np.zeros((2, len(nodes)), dtype=np.bool_)

@@ -61,6 +61,7 @@ class StaticMasks:
             p for p in pre_filters if type(p).always_rejects is not FilterPlugin.always_rejects
         ]
         self._masks: dict[int, Bools] = {}
+        self._passed: dict[int, Bools] = {}  # by class, like `_masks`
         self._by_node_rules: dict[int, Bools] = {}
         self._pool = ArrayPool()
 
@@ -79,16 +80,21 @@ class StaticMasks:
     def forget(self) -> None:
         """Clear all masks, so that the filters run again."""
         self._masks.clear()
+        self._passed.clear()
         self._by_node_rules.clear()
         self._pool = ArrayPool()
 
     def passed(self, i: int) -> Bools:
         """Return the nodes on which pod i passes, assuming that no plugin rejects it outright."""
-        key = node_rules_key(self._cluster, i)
-        mask = self._by_node_rules.get(key)
-        if mask is None:
-            mask = self._by_node_rules[key] = self._pool.shared(self._passing(self._sharing, i))
-        return self._pool.shared(mask & self._passing(self._not_sharing, i)) if self._not_sharing else mask
+        cls = self._cluster.pods[i].cls
+        if (mask := self._passed.get(cls)) is None:
+            key = node_rules_key(self._cluster, i)
+            if (mask := self._by_node_rules.get(key)) is None:
+                mask = self._by_node_rules[key] = self._pool.shared(self._passing(self._sharing, i))
+            if self._not_sharing:
+                mask = self._pool.shared(mask & self._passing(self._not_sharing, i))
+            self._passed[cls] = mask
+        return mask
 
     def _passing(self, plugins: Sequence[FilterPlugin], i: int) -> Bools:
         mask = np.ones(self._cluster.n_nodes, dtype=np.bool_)

@@ -42,8 +42,10 @@ class CacheOwner(Protocol):
 _FUNCTIONS: Final[dict[Hashable, int]] = {}
 _ATTRIBUTES: Final[dict[str, int]] = {}
 
+_MAX_NEW: Final = 4  # of a `ProbationCache`
+
 _EMPTY: Final[dict[Hashable, Any]] = {}
-_MISSING: Final = object()
+_MISSING: Final[Any] = object()
 
 QUEUE_INDEPENDENT: Final[set[Hashable]] = set()
 """The functions that are cached with `any_queue`."""
@@ -119,8 +121,33 @@ def inherit(owner: CacheOwner, source: CacheOwner, *functions: Hashable) -> None
 def recently_used[Key, T](cache: dict[Key, T], key: Key, make: Callable[[], T], max_size: int) -> T:
     """Return an entry, made if it is missing. A full cache drops its least recently used one."""
     # Removing and reinserting the entry keeps the dictionary in order of last use.
-    value = cache.pop(key) if key in cache else make()
-    if len(cache) >= max_size:
-        del cache[next(iter(cache))]
+    if (value := cache.pop(key, _MISSING)) is _MISSING:
+        value = make()
+        if len(cache) >= max_size:
+            del cache[next(iter(cache))]
     cache[key] = value
     return value
+
+
+class ProbationCache[Key: Hashable, T]:
+    """A `recently_used` cache for large values, most of which are needed for a short time only.
+
+    Of the values that are made for the first time, only the latest few are kept. The next one can then reuse
+    memory that the processor has cached. A value that must be made again is kept among the `max_size`.
+    """
+
+    def __init__(self, max_size: int) -> None:
+        self._max_size = max_size
+        self._hashes: set[int] = set()  # of all earlier keys
+        self._new: dict[Key, T] = {}
+        self._repeated: dict[Key, T] = {}
+
+    def __len__(self) -> int:
+        return len(self._new) + len(self._repeated)
+
+    def get(self, key: Key, make: Callable[[], T]) -> T:
+        """Return an entry, made if it is missing."""
+        if key not in self._new and hash(key) in self._hashes:
+            return recently_used(self._repeated, key, make, self._max_size - _MAX_NEW)
+        self._hashes.add(hash(key))
+        return recently_used(self._new, key, make, _MAX_NEW)

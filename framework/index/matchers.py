@@ -17,6 +17,7 @@ is a *difference*: all pods, whose matcher the tenants share, minus the tenant's
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -302,8 +303,8 @@ class CountClassMembers:
     def of(self, matcher: Matcher) -> tuple[Ints, Ints]:
         """Return the pods that count for a matcher, by count class, and their weights; int64[K] both."""
         if (pairs := self.if_few(matcher)) is not None:
-            table = np.array(pairs, dtype=np.int64).reshape(-1, 2)
-            return table[:, 0], table[:, 1]
+            table = np.fromiter(chain.from_iterable(pairs), np.int64, 2 * len(pairs))
+            return table[::2], table[1::2]
         pods, ends, sizes = self._index()
         count_classes = matcher.count_classes
         sizes = sizes[count_classes]

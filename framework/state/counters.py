@@ -112,6 +112,14 @@ class Counters:
             self.keys_by_class[count_class] = (*self.keys_by_class.get(count_class, ()), key)
         return counts
 
+    def tally(
+        self, matcher: Matcher, bins: Bins, node_of: NDArray[np.int32], terminating: Bools | None
+    ) -> Ints:
+        """Return a new array of the counts by bin. For a few pods in many bins, a counter would cost more."""
+        if bins.size > _SHORT and self._members.if_few(matcher) is not None:
+            return self._count(matcher, bins, node_of, terminating)[: bins.size]
+        return self.get(matcher, bins, node_of, terminating)[: bins.size].copy()
+
     def in_bin(self, matcher: Matcher, bins: Bins, number: int, node_of: NDArray[np.int32]) -> int:
         """Return one bin's count, including terminating pods. A few pods are counted without a counter."""
         if matcher.parts:
@@ -146,9 +154,10 @@ class Counters:
     ) -> Ints:
         counts: Ints = np.zeros(self._n_nodes if bins is None else bins.size + 1, dtype=np.int64)
         if (pairs := self._members.if_few(matcher)) is not None:
+            cells = counts.data
             for pod, weight in pairs:
-                if (n := node_of.item(pod)) >= 0 and (terminating is None or not terminating[pod]):
-                    counts[n if bins is None else bins.of[n]] += weight
+                if (n := node_of.item(pod)) >= 0 and (terminating is None or not terminating.item(pod)):
+                    cells[n if bins is None else bins.of[n]] += weight
             return counts
         pods, weights = self._members.of(matcher)
         nodes = node_of[pods]

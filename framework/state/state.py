@@ -390,9 +390,7 @@ class State:
         int64[bins.size]
             A copy of the current counts.
         """
-        excluded_pods = self.terminating if alive else None
-        counts = self._counters.get(matcher, bins, self.node_of, excluded_pods)
-        return counts[: bins.size].copy()  # one more entry follows, for the nodes that `bins` excludes
+        return self._counters.tally(matcher, bins, self.node_of, self.terminating if alive else None)
 
     def count_in_domain(self, matcher: Matcher, bins: Bins, n: int) -> int:
         """Return the entry of `tally` for node n's domain; 0 if `bins` excludes the node."""

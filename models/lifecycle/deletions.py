@@ -174,7 +174,7 @@ def deleted_with_victims(snapshot: Snapshot, victims: Collection[str]) -> list[s
     if not victims:
         return []
     deleted = snapshot.pods_named(victims)
-    namespaces = {pod.namespace for pod in deleted}
+    namespaces = {pod.metadata.namespace for pod in deleted}
     pods = (pod for pod in snapshot.pods if pod.metadata.namespace in namespaces)
     effects = Deletions(Owners(snapshot), snapshot.custom_resources, pods).record(deleted, preemption=True)
     return sorted((effects.restarted | effects.ended).difference(victims))

@@ -164,7 +164,7 @@ def test_class_views_respect_memory_limit():
     state = State.initial(cluster_index)
     bytes_per_view = _BYTES_PER_NODE * cluster_index.n_nodes
     views = ClassViews([], cluster_index.profile(0), cluster_index.name_ranks, max_bytes=8 * bytes_per_view)
-    for i in cluster_index.pending:
+    for i in cluster_index.pending * 2:
         cycle_state = framework_for(cluster_index, i).pre_filter(state, i)
         view = views.of(cluster_index.pods[i].cls, cycle_state, state)
         [node_is_feasible] = view.passing_mask
