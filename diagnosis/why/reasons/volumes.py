@@ -19,7 +19,7 @@ from ...edits import at, dropping, dropping_keys, in_turn, on_specs, set_to
 from .base import Lift, Reason, is_filtered_by
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from ....framework.index.podinfo import PodInfo
     from ....models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim
@@ -76,7 +76,7 @@ def _of_claim(
     volume: Volume,
     name: str,
     claim: PersistentVolumeClaim | None,
-    volumes: dict[str, PersistentVolume],
+    volumes: Mapping[str, PersistentVolume],
 ) -> Iterator[Reason]:
     """Yield the reasons of a claim: it is missing or unbound, limited to some nodes, or exclusive.
 

@@ -277,3 +277,22 @@ def test_a_reason_counts_the_nomination_of_an_equal_pod_that_was_filtered_before
     state.nominate(first, 0)
     assert framework.filter_all(state, first, nominated=True).status(0).ok
     assert framework.filter_all(state, second, nominated=True).status(0).reasons == ("Insufficient cpu",)
+
+
+@pytest.mark.parametrize("changes_per_query", [1, 5, 60])
+def test_competing_sum_follows_the_nominations(changes_per_query):
+    rng = Random(changes_per_query)
+    pods = [pod(f"p{k}").priority(k % 3) for k in range(30)]
+    cluster_index = build_cluster(cluster([node(f"n{k}") for k in range(4)], pods))
+    state, amounts = State.initial(cluster_index), np.arange(1, 31)
+    for _ in range(60):
+        for j in rng.choices(range(30), k=changes_per_query):
+            if rng.random() < 0.6:
+                state.nominate(j, rng.randrange(4))
+            else:
+                state.withdraw_nomination(j)
+        if rng.random() < 0.1:
+            state.set_in_flight(rng.sample(range(30), 3))
+        i = rng.randrange(30)
+        expected = [amounts[state.nominations.competitors_on(i, n).pods].sum() for n in range(4)]
+        assert state.nominations.competing_sum(i, amounts).tolist() == expected
