@@ -228,13 +228,6 @@ class Snapshot:
         """The PersistentVolumes, by name."""
         return {volume.metadata.name: volume for volume in self.persistent_volumes}
 
-    def derived[T](self, compute: Callable[[Snapshot], T]) -> T:
-        """Return the result of a top-level function, which runs once for each snapshot; shared."""
-        if compute not in self._derived:
-            self._derived[compute] = compute(self)
-        value: T = self._derived[compute]
-        return value
-
     @cached_property
     def _derived(self) -> dict[object, Any]:
         return {}
@@ -259,3 +252,12 @@ def rules_imposed_on(snapshot: Snapshot, pod: Pod) -> tuple[ImposedRule, ...]:
     keys = ((key, item.name) for item in runtimes for key in item.scheduling.node_selector)
     selected = (ImposedRule("nodeSelector", key, f"RuntimeClass {name}") for key, name in keys)
     return (*snapshot.imposed_rules.get(pod.key, ()), *selected)
+
+
+def derived[T](snapshot: Snapshot, compute: Callable[[Snapshot], T]) -> T:
+    """Return the result of a top-level function, which runs once for each snapshot; shared."""
+    values = snapshot._derived  # noqa: SLF001
+    if compute not in values:
+        values[compute] = compute(snapshot)
+    value: T = values[compute]
+    return value

@@ -36,7 +36,7 @@ from ..kubernetes.policy import PodDisruptionBudget
 from ..kubernetes.workload_kinds import BUILT_IN_KINDS, WORKLOAD_KINDS, KindTable
 from ..lifecycle import jobs
 from ..lifecycle.owners import is_made_up
-from ..snapshot import OBJECT_FIELDS, Snapshot
+from ..snapshot import OBJECT_FIELDS, Snapshot, derived
 from . import references
 from .node_tables import HAMI, KARPENTER
 from .operator_tables import TRAINER
@@ -223,7 +223,7 @@ class UnmodelledRules:
     @cached_property
     def _names_by_object(self) -> dict[int, list[str]]:
         """The rules of the objects that have any, by id. On most clusters there are none."""
-        with_rules = (*self._snapshot.derived(_objects_with_rules), *self._new_objects)
+        with_rules = (*derived(self._snapshot, _objects_with_rules), *self._new_objects)
         return {id(item): names for item in with_rules if (names := names_on(item))}
 
     def _inherited_from(self, start: KubeObject) -> tuple[set[str], set[str]]:
@@ -278,7 +278,7 @@ class UnmodelledRules:
                 if project is TRAINER:  # its pods would compete with all others
                     yield _ALL_PODS, "", spec.kind
         yield from ((project.name, "", name) for project, name in newer_releases(self._snapshot))
-        yield from ((_ALL_PODS, "", name) for name in self._snapshot.derived(_rules_against_other_pods))
+        yield from ((_ALL_PODS, "", name) for name in derived(self._snapshot, _rules_against_other_pods))
 
 
 def _objects_except_pods(snapshot: Snapshot) -> list[KubeObject]:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..kubernetes import storage
 from ..kubernetes.annotations import SELECTED_NODE
+from ..snapshot import derived
 from .owners import is_active, is_made_up
 from .startup import claim_keys
 
@@ -46,7 +47,7 @@ class OverdueClaims:
 
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
-        self._unbound, self._provisioners = snapshot.derived(_unbound_claims)
+        self._unbound, self._provisioners = derived(snapshot, _unbound_claims)
 
     def of(self, pod: Pod) -> Overdue | None:
         """Return the overdue claims of a pending pod, if it has any."""

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import kubestow as ks
 from kubestow.models.round_snapshot import RoundSnapshot
+from kubestow.models.snapshot import derived
 
 
 def pod_keys(snapshot):
@@ -12,13 +13,13 @@ def pod_keys(snapshot):
 
 def test_round_snapshot_inherits_no_cache_of_its_base():
     base = ks.cluster(ks.node("n", cpu="1"), ks.pod("a"), ks.pod("b")).snapshot
-    assert len(base.pending_pods) == len(base.pod_positions) == len(base.derived(pod_keys)) == 2
+    assert len(base.pending_pods) == len(base.pod_positions) == len(derived(base, pod_keys)) == 2
     later = RoundSnapshot.of(base, lambda: base.pods[1:], {})
     assert later.pending_pods == base.pods[1:]
-    assert later.derived(pod_keys) == list(later.pod_positions) == ["default/b"]
+    assert derived(later, pod_keys) == list(later.pod_positions) == ["default/b"]
 
 
 def test_derived_value_is_computed_once_for_each_snapshot():
     snapshot = ks.cluster(ks.pod("a")).snapshot
-    assert snapshot.derived(pod_keys) is snapshot.derived(pod_keys)
-    assert replace(snapshot, pods=()).derived(pod_keys) == []
+    assert derived(snapshot, pod_keys) is derived(snapshot, pod_keys)
+    assert derived(replace(snapshot, pods=()), pod_keys) == []
