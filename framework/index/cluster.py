@@ -511,7 +511,7 @@ class _PodParser:
     def parse(self, pod: Pod, index: int, node: int) -> PodInfo:
         """Return the parsed pod, given its index and its node (-1 for none)."""
         spec, metadata, status = pod.spec, pod.metadata, pod.status
-        is_terminating, controller = pod.is_terminating, metadata.controller
+        is_terminating = pod.is_terminating
         may_preempt = spec.preemption_policy != "Never" and spec.scheduler_name in self._preempting_profiles
         queue_may_preempt = bool(spec.queueing and spec.queueing.preempts)
         return PodInfo(
@@ -539,8 +539,7 @@ class _PodParser:
             initial_node=node,
             nominated=status.nominated_node_name or "",
             fallback_criteria_met=self._fallback_criteria(pod),
-            default_selector=self._selectors.select(metadata.namespace, metadata.labels, controller),
-            controller=controller,
+            default_selector=self._selectors.select(metadata.namespace, metadata.labels, metadata.controller),
             has_rare_fields=bool(
                 spec.scheduling_group or spec.workload_ref or spec.queueing or spec.resource_claims
             ),

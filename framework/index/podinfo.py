@@ -13,7 +13,6 @@ from typing import Final, NamedTuple
 
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.label_selectors import CompiledSelector
-from ...models.kubernetes.meta import OwnerReference
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import (
     has_own_scoring_requests,
@@ -86,8 +85,6 @@ class PodInfo:
         The `fallbackCriteria` of its spread constraints (KEP-3990) that hold; empty if the gate is off.
     default_selector : CompiledSelector
         The selector of default spread constraints (services and controller); empty if there is none.
-    controller : OwnerReference or None
-        Replicas share one object.
     has_rare_fields : bool
         Whether its spec names a group, a job queue or ResourceClaims.
     """
@@ -115,7 +112,6 @@ class PodInfo:
     nominated: str
     fallback_criteria_met: frozenset[str]
     default_selector: CompiledSelector
-    controller: OwnerReference | None
     has_rare_fields: bool
     # These are -1 until `framework.build` has classified the pods.
     cls: int = -1
@@ -157,7 +153,6 @@ class PodInfo:
             status.nominated_node_name or "",
             self.fallback_criteria_met,
             self.default_selector,
-            self.controller,
             self.has_rare_fields,
         )
 

@@ -47,18 +47,19 @@ def workloads(cluster: Cluster) -> Workloads:
     owners = Owners(cluster.snapshot)
     workload_numbers: dict[str, int] = {}
     by_controller: dict[tuple[str, str], tuple[int, int]] = {}
-    by_reference: dict[tuple[str, int], tuple[int, int]] = {}  # replicas often share that object
-    numbers: list[int] = []
+    by_references: dict[tuple[str, int], tuple[int, int]] = {}  # replicas often share that object
+    numbers = []
     for info in cluster.pods:
-        reference = info.namespace, id(info.controller)
-        if (pair := by_reference.get(reference)) is None:
-            if (key := owner_key(info.pod)) not in by_controller:
+        pod = info.pod
+        references = info.namespace, id(pod.metadata.owner_references)
+        if references not in by_references:
+            if (key := owner_key(pod)) not in by_controller:
                 by_controller[key] = -1, -1
-                if name := owners.replicated_workload(info.pod):
+                if name := owners.replicated_workload(pod):
                     workload = workload_numbers.setdefault(name, len(workload_numbers))
                     by_controller[key] = workload, len(by_controller)
-            pair = by_reference[reference] = by_controller[key]
-        numbers += (-1, -1) if info.terminating else pair
+            by_references[references] = by_controller[key]
+        numbers.append((-1, -1) if info.terminating else by_references[references])
     table = np.array(numbers, dtype=np.int64).reshape(-1, 2)
     table[[pod for group in groups(cluster) for pod in group.members]] = -1
     return Workloads(list(workload_numbers), table[:, 0].copy(), table[:, 1].copy())
