@@ -35,7 +35,7 @@ from .index.label_usage import LabelUsage
 from .index.matchers import LabelClass, MatcherIndex
 from .index.podinfo import PodInfo
 from .index.signature import claims_as_written, common_signature, individual_signature
-from .rules.budgets import budget_index, budgets
+from .rules.budgets import BUDGET_CACHES
 from .volumes.attachments import attachments_of
 from .volumes.claims import claims_of
 from .volumes.pod_volumes import VolumeUses, uses_of
@@ -108,7 +108,7 @@ def with_added_pods(
             extended.caches[attachments_of] = attachments_of(cluster).extended(extended)
             claims_of(extended).adopt(claims_of(cluster), added)
         if snapshot.pod_disruption_budgets is cluster.snapshot.pod_disruption_budgets:
-            inherit(extended, cluster, budgets, budget_index)
+            inherit(extended, cluster, *BUDGET_CACHES)
         count_classes = _CountClasses(extended)
         for info in added:
             count_classes.assign(info)

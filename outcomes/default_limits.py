@@ -40,8 +40,8 @@ def has_default_limits(cluster: Cluster) -> bool:
 
 def capped_budgets(cluster: Cluster, i: int) -> list[int]:
     """Return the `eviction_budgets` whose caps count the eviction of pod i, by index."""
-    name = cluster.pods[i].pod.name
-    return [b.index for b in budgets_covering(cluster, i) if name not in b.source.status.disrupted_pods]
+    pod = cluster.pods[i].pod
+    return [b.index for b in budgets_covering(cluster, i) if pod.name not in b.source.status.disrupted_pods]
 
 
 def protection_of(cluster: Cluster, i: int) -> str | None:

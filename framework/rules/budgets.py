@@ -7,7 +7,7 @@ From 1.38, preemption selects pods as the Eviction API does (`Release.empty_sele
 Source: kube-scheduler 1.34.1 plugins/defaultpreemption/default_preemption.go (filterPodsWithPDBViolation).
 """
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes.label_index import SelectorIndex
 from ...models.kubernetes.label_selectors import CompiledSelector
@@ -16,6 +16,8 @@ from ..index.caches import Dependency, cached
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
+
+_NO_NAMES: Final[frozenset[str]] = frozenset()
 
 
 @dataclass(slots=True, unsafe_hash=True)  # not frozen, because that slows the creation of thousands
@@ -55,31 +57,42 @@ class Budget:
 @cached(Dependency.INPUT, any_queue=True)
 def budgets(cluster: Cluster) -> tuple[Budget, ...]:
     """Return the budgets that can cover a pod, in input order."""
-    resolved: list[Budget] = []
-    for pdb in cluster.snapshot.pod_disruption_budgets:
+    return tuple(_budget_by_position(cluster).values())
+
+
+@cached(Dependency.INPUT, any_queue=True)
+def _budget_by_position(cluster: Cluster) -> dict[int, Budget]:
+    resolved: dict[int, Budget] = {}
+    for position, pdb in enumerate(cluster.snapshot.pod_disruption_budgets):
         selector = pdb.spec.selector
         if selector is None or (selector.compiled.is_empty and not cluster.release.empty_selectors_match):
             continue
-        resolved.append(
-            Budget(
-                index=len(resolved),
-                key=pdb.key,
-                namespace=pdb.namespace,
-                allowed=max(pdb.status.disruptions_allowed or 0, 0),
-                disrupted=frozenset(pdb.status.disrupted_pods),
-                selector=selector.compiled,
-            )
+        status = pdb.status
+        resolved[position] = Budget(
+            index=len(resolved),
+            key=pdb.key,
+            namespace=pdb.namespace,
+            allowed=max(status.disruptions_allowed or 0, 0),
+            disrupted=frozenset(status.disrupted_pods) or _NO_NAMES,
+            selector=selector.compiled,
         )
-    return tuple(resolved)
+    return resolved
 
 
 @cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_class, any_queue=True)
+def selecting_pdbs(cluster: Cluster, i: int) -> list[int]:
+    """Return the positions in the snapshot of the PDBs whose selector matches pod i, ascending; shared."""
+    info = cluster.pods[i]
+    return _selector_index(cluster).matching(info.namespace, info.labels)
+
+
 def budgets_of(cluster: Cluster, i: int) -> tuple[Budget, ...]:
     """Return the budgets that cover pod i, in input order, even if they list it as disrupted."""
     info = cluster.pods[i]
     if not (info.labels or cluster.release.empty_selectors_match):
         return ()
-    return tuple(budget_index(cluster).matching(info.namespace, info.labels))
+    by_position = _budget_by_position(cluster)
+    return tuple([by_position[k] for k in selecting_pdbs(cluster, i) if k in by_position])
 
 
 def charged_budgets(cluster: Cluster, i: int) -> list[int]:
@@ -101,6 +114,13 @@ def _charged_by_label_class(cluster: Cluster) -> dict[int, tuple[int, ...]]:
 
 
 @cached(Dependency.INPUT, any_queue=True)
-def budget_index(cluster: Cluster) -> SelectorIndex[Budget]:
-    """Return the budgets by their selectors."""
-    return SelectorIndex(((b.namespace,), b.selector, b) for b in budgets(cluster))
+def _selector_index(cluster: Cluster) -> SelectorIndex[int]:
+    return SelectorIndex(
+        ((pdb.namespace,), selector.compiled, position)
+        for position, pdb in enumerate(cluster.snapshot.pod_disruption_budgets)
+        if (selector := pdb.spec.selector) is not None
+    )
+
+
+BUDGET_CACHES: Final = (budgets, _budget_by_position, _selector_index)
+"""The cached functions that depend only on the PDBs."""

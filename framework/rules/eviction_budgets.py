@@ -16,10 +16,10 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.budgets import is_healthy
-from ...models.kubernetes.label_index import SelectorIndex
 from ...models.lazy_dataclass import dataclass
 from ...models.lifecycle.eviction import disruptions_allowed, needs_disruption
 from ..index.caches import Dependency, cached
+from .budgets import selecting_pdbs
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -73,19 +73,23 @@ class EvictionBudget:
 @cached(Dependency.STRUCTURE)
 def eviction_budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
     """Return the budgets of a cluster that select pods, in input order."""
-    selecting = [item for item in cluster.snapshot.pod_disruption_budgets if item.spec.selector is not None]
-    return tuple(
-        EvictionBudget(index, item.key, max(item.status.disruptions_allowed or 0, 0), item)
-        for index, item in enumerate(selecting)
-    )
+    return tuple(_budget_by_position(cluster).values())
+
+
+@cached(Dependency.STRUCTURE)
+def _budget_by_position(cluster: Cluster) -> dict[int, EvictionBudget]:
+    resolved: dict[int, EvictionBudget] = {}
+    for position, item in enumerate(cluster.snapshot.pod_disruption_budgets):
+        if item.spec.selector is not None:
+            allowed = max(item.status.disruptions_allowed or 0, 0)
+            resolved[position] = EvictionBudget(len(resolved), item.key, allowed, item)
+    return resolved
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].label_class)
 def budgets_covering(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
     """Return the budgets that cover pod i, in input order."""
-    info = cluster.pods[i]
-
-    return tuple(_budget_index(cluster).matching(info.namespace, info.labels))
+    return tuple(map(_budget_by_position(cluster).__getitem__, selecting_pdbs(cluster, i)))
 
 
 def budgets_charged_for(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
@@ -109,12 +113,3 @@ def never_evictable(cluster: Cluster, pods: Collection[int]) -> dict[int, Evicti
     """Return the pods that a budget protects in every order of replacement."""
     gains = possible_gains(cluster, pods)
     return {i: b for i in pods for b in budgets_covering(cluster, i) if b.refuses(cluster, i, gains[b.index])}
-
-
-@cached(Dependency.STRUCTURE)
-def _budget_index(cluster: Cluster) -> SelectorIndex[EvictionBudget]:
-    return SelectorIndex(
-        ((budget.source.namespace,), selector.compiled, budget)
-        for budget in eviction_budgets(cluster)
-        if (selector := budget.source.spec.selector) is not None
-    )
