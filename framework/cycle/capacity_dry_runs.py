@@ -16,10 +16,9 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, ProbationCache, cached
-from ..loops.active import Loops, loops_for
-from ..loops.dry_runs import EARLINESS, MAX_RESOURCES, WEIGHT
+from ..loops.dry_runs import EARLINESS, WEIGHT
 from ..plugins.base import NodeCapacity
-from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
+from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests, Shortages
 from ..state.free_capacity import POD_SLOTS
 from .candidate_cost import OFFSET, Candidate
 from .importance import importance_of
@@ -33,7 +32,7 @@ if TYPE_CHECKING:
 _FIRST_DEPTH: Final = 24
 """The number of pods that leave each node at first. If these free enough, all the others are reprieved."""
 
-_MAX_TABLES: Final = 32
+MAX_TABLES: Final = 32
 """The number of `DryRunTable`s kept; the least recently used are dropped first."""
 
 # Rows of `DryRunTable.costs`, and of a table's inputs.
@@ -42,7 +41,6 @@ _FORCED, _VERSION = -2, -1
 
 _NEVER_FITS: Final = 2**62
 _SIGN_BIT: Final = 63
-_EMPTY: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
 class DryRunInputs(NamedTuple):
@@ -71,7 +69,12 @@ class DryRunInputs(NamedTuple):
     capacities: tuple[NodeCapacity, ...] = ()
     forced: Ints | None = None
 
-    def shortages(self) -> list[tuple[str, Bools]]:
+    @property
+    def key(self) -> Hashable:
+        """Equal for preemptors whose dry runs are alike, as long as the capacities' arrays are held."""
+        return self.victims, self.requests, *[id(capacity.usage) for capacity in self.capacities]
+
+    def shortages(self) -> Shortages:
         """Return the shortages that remain once all lower-priority pods are gone."""
         return self.fit.shortages(self.requests, self.victims.max_free.of(self.state, self.i))
 
@@ -103,11 +106,10 @@ class CapacityDryRuns:
 
     def cheapest(self, positions: Ints) -> Candidate:
         """Return the candidate of the lowest `CandidateCost` among some that `helps` marks, at least one."""
-        table, nodes, ranks = self._table, self._nodes[positions], importance_of(self._cluster).age_ranks
-        best = table.cheapest_node(self._cluster, nodes)
+        table = self._table
+        best = table.cheapest_node(self._cluster, self._nodes[positions])
         pods = self._victims.pods[best].take(table.evicts[best].nonzero()[0])
-        victims = tuple(sorted(pods.tolist()[::-1], key=ranks.item))
-        return Candidate(best, victims, table.costs.item(_VIOLATIONS, best))
+        return candidate_of(self._cluster, best, pods[::-1], table.costs.item(_VIOLATIONS, best))
 
 
 class DryRunTable:
@@ -143,10 +145,6 @@ class DryRunTable:
         """Repeat the dry runs on those of some nodes whose inputs have changed."""
         inputs.victims.prepare(inputs.state, inputs.pdb_tracker, nodes)
         self.last_node = nodes.item(-1)
-        loops = loops_for(inputs.state.cluster)
-        if loops is not None and len(inputs.capacities) <= 1 <= len(inputs.requests.rows) <= MAX_RESOURCES:
-            self._update_by_loop(loops, inputs, nodes)
-            return
         current = _node_inputs(inputs, nodes)
         stale = (current != self._inputs.take(nodes, axis=1)).any(axis=0).nonzero()[0]
         if not stale.size:
@@ -159,34 +157,11 @@ class DryRunTable:
 
     def cheapest_node(self, cluster: Cluster, nodes: Ints) -> int:
         """Return the one of some nodes whose result has the lowest `CandidateCost`."""
-        if (loops := loops_for(cluster)) is not None:
-            return loops.cheapest_node(nodes, self.costs, cluster.name_ranks)
         for field in (*self.costs, cluster.name_ranks):
             values = field.take(nodes)
             if len(nodes := nodes.compress(values == values[values.argmin()])) == 1:
                 break
         return nodes.item(0)
-
-    def _update_by_loop(self, loops: Loops, inputs: DryRunInputs, nodes: Ints) -> None:
-        cluster, victims = inputs.state.cluster, inputs.victims
-        self._widen_evicts(victims.pods.shape[1])
-        loops.update_dry_runs(
-            nodes,
-            inputs.fit.free_capacity(inputs.state, inputs.i),
-            inputs.requests.table,
-            inputs.capacities[0].spare if inputs.capacities else _EMPTY,
-            inputs.capacities[0].usage if inputs.capacities else _EMPTY,
-            _EMPTY if inputs.forced is None else inputs.forced,
-            victims.versions,
-            victims.pods,
-            victims.sizes,
-            victims.n_compliant,
-            _pod_table(cluster),
-            self._inputs,
-            self.fits,
-            self.costs,
-            self.evicts,
-        )
 
     def _widen_evicts(self, depth: int) -> None:
         if depth > self.evicts.shape[1]:
@@ -204,14 +179,14 @@ class DryRunTable:
             amounts[:, 0][is_forced] = _NEVER_FITS
         evicts = _reprieve(amounts, spare)
         is_violating = np.arange(len(pods))[:, None] >= victims.n_compliant[nodes]
-        weights = _pod_table(cluster)[pods, WEIGHT] & evicts
+        weights = pod_table(cluster)[pods, WEIGHT] & evicts
         self.fits[nodes] = fits
         costs = (
             -np.add.reduce(evicts * is_violating),
             np.maximum.reduce(weights),
             np.add.reduce(weights),
             -np.add.reduce(evicts),
-            np.maximum.reduce(_pod_table(cluster)[pods, EARLINESS] & evicts),
+            np.maximum.reduce(pod_table(cluster)[pods, EARLINESS] & evicts),
         )
         for stored, values in zip(self.costs, costs, strict=True):
             stored[nodes] = values
@@ -250,16 +225,21 @@ class DryRunTable:
             depth = min(2 * depth, max_depth)
 
 
+def candidate_of(cluster: Cluster, n: int, victims: Ints, n_violations: int) -> Candidate:
+    """Return a candidate, given its victims in the order of reprieve."""
+    return Candidate(
+        n, tuple(sorted(victims.tolist(), key=importance_of(cluster).age_ranks.item)), n_violations
+    )
+
+
 def dry_run_table(inputs: DryRunInputs) -> DryRunTable:
     """Return the table of the preemptors that are like one; it is empty if there was none lately."""
-    requests, usages = inputs.requests, (id(capacity.usage) for capacity in inputs.capacities)
-    key = inputs.victims, tuple(requests.rows), tuple(requests.amounts), *usages
-    return _tables(inputs.state.cluster).get(key, lambda: DryRunTable(inputs))
+    return _tables(inputs.state.cluster).get(inputs.key, lambda: DryRunTable(inputs))
 
 
 @cached(Dependency.NODES | Dependency.PODS | Dependency.START_TIMES)
 def _tables(cluster: Cluster) -> ProbationCache[Hashable, DryRunTable]:
-    return ProbationCache(_MAX_TABLES)
+    return ProbationCache(MAX_TABLES)
 
 
 def _node_inputs(inputs: DryRunInputs, nodes: Ints) -> Ints:
@@ -293,7 +273,7 @@ def _usage(cluster: Cluster, r: int) -> Ints:
 
 
 @cached(Dependency.PODS | Dependency.START_TIMES, any_queue=True)
-def _pod_table(cluster: Cluster) -> Ints:
+def pod_table(cluster: Cluster) -> Ints:
     """Return each pod's usage, `WEIGHT` and `EARLINESS`; int64[P, R + 2].
 
     The weight is the priority plus `OFFSET`. The earliness is positive, and grows with priority and age.

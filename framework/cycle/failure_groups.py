@@ -13,15 +13,14 @@ import numpy as np
 
 from ..definitions.arrays import Bools, representatives
 from ..definitions.status import Status
-from ..plugins.node_resources_fit import any_shortage
 from .dry_runs import NO_VICTIMS, has_verdicts_in_bulk, inputs_of
+from .filter_result import FilterResult, FilterRun
 from .group_victims import nodes_with_atomic_groups
 from .nominated_pods import UNKNOWN
 from .quick_rejection import verdicts_without_victims
 
 if TYPE_CHECKING:
     from ..state.state import State
-    from .filter_result import FilterResult
     from .pdb_tracker import PdbTracker
     from .runtime import Framework
 
@@ -50,8 +49,10 @@ def failure_reasons(
             if not np.count_nonzero(passed):
                 break
             if run.shortages:
-                repeated = run._replace(shortages=inputs.shortages())
-                rejected = any_shortage(repeated.shortages) & passed
+                repeated = FilterRun(
+                    run.plugin, run.data, run.verdicts, shortages=(left := inputs.shortages())
+                )
+                rejected = left.union & passed
                 passed ^= rejected
             else:
                 verdicts, leaving = verdicts_without_victims(framework, state, i, run, passed)

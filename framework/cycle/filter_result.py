@@ -5,8 +5,9 @@ the nodes that this filter was the first to reject. Codes and texts are built on
 """
 
 from collections import Counter
-from collections.abc import Callable, Sequence
-from functools import cached_property
+from collections.abc import Callable
+from functools import cache, cached_property
+from itertools import compress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -20,11 +21,14 @@ from .cycle_state import CycleState
 from .node_filter import add_nominees
 
 if TYPE_CHECKING:
+    from ..plugins.node_resources_fit import Shortages
     from ..state.state import State
 
 
 _BYTE: Final = 256
 """The number of values that a verdict can have."""
+
+NO_NODES: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 REASON_OUTSIDE: Final = "node(s) didn't satisfy plugin(s) [NodeAffinity]"
 STATUS_OUTSIDE: Final = Status(Code.UNRESOLVABLE, names.NODE_AFFINITY, (REASON_OUTSIDE,))
@@ -37,8 +41,8 @@ class FilterRun(NamedTuple):
     ----------
     with_nominees : bool
         Whether the nominated pods were added to their nodes.
-    shortages : sequence of (str, bool[N])
-        For NodeResourcesFit, each reason with the nodes to which it applies.
+    shortages : Shortages or None
+        The reasons of NodeResourcesFit.
     capacity : NodeCapacity or None
         The result of `FilterPlugin.as_capacity`, if the run has used it.
     """
@@ -47,7 +51,7 @@ class FilterRun(NamedTuple):
     data: Any
     verdicts: Verdicts
     with_nominees: bool = False
-    shortages: Sequence[tuple[str, Bools]] = ()
+    shortages: Shortages | None = None
     capacity: NodeCapacity | None = None
 
     def count_reasons(
@@ -56,8 +60,8 @@ class FilterRun(NamedTuple):
         """Add the reasons of some rejected nodes to `counts`; `status_on` is called for few of them."""
         plugin, data, verdicts = self.plugin, self.data, self.verdicts
         if self.shortages:
-            for reason, is_short in self.shortages:
-                counts[reason] += int(np.count_nonzero(is_short & nodes))
+            for reason, is_short in zip(self.shortages.reasons, self.shortages.table & nodes, strict=False):
+                counts[reason] += int(np.count_nonzero(is_short))
         elif plugin.fixed_reasons:
             while nodes[n := int(nodes.argmax())]:
                 equal = nodes & (verdicts == verdicts[n])
@@ -122,7 +126,10 @@ class FilterResult:
     def add(self, run: FilterRun) -> None:
         """Add the next filter's verdicts."""
         self.runs.append(run)
-        if self._n_passed and (n_rejected := np.count_nonzero(rejected := (run.verdicts != 0) & self.passed)):
+        if not self._n_passed:
+            return
+        rejected = (run.shortages.union if run.shortages else run.verdicts != 0) & self.passed
+        if n_rejected := np.count_nonzero(rejected):
             self.passed = self.passed ^ rejected
             self._n_passed -= n_rejected
             self._rejections.append((run, rejected))
@@ -148,12 +155,12 @@ class FilterResult:
             mask |= self.cycle_state.excluded_nodes
         first = 0 if code is Code.UNRESOLVABLE else len(self.static.rejections)  # they have no other code
         for run, nodes in self._rejections[first:]:
-            if (n_verdicts := run.plugin.codes.count(code)) == len(run.plugin.codes) - 1:
+            verdicts = _verdicts_with(run.plugin.codes, code)
+            if len(verdicts) == len(run.plugin.codes) - 1:
                 mask |= nodes
-            elif n_verdicts:
-                for verdict, its_code in enumerate(run.plugin.codes):
-                    if its_code == code:
-                        mask |= nodes & (run.verdicts == verdict)
+            else:
+                for verdict in verdicts:
+                    mask |= nodes & (run.verdicts == verdict)
         return mask
 
     @property
@@ -164,7 +171,7 @@ class FilterResult:
     @cached_property
     def feasible(self) -> Ints:
         """The nodes that passed, in input order."""
-        return self.passed.nonzero()[0]
+        return self.passed.nonzero()[0] if self._n_passed else NO_NODES
 
     def rejected(self, within: Bools | None = None) -> list[int]:
         """Return the rejected nodes in input order, restricted to the mask `within` if it is given."""
@@ -240,12 +247,17 @@ class FilterResult:
     def _status_in(self, run: FilterRun, n: int) -> Status:
         plugin, verdict, i = run.plugin, run.verdicts.item(n), self.cycle_state.pod
         if run.shortages:
-            reasons = tuple([reason for reason, is_short in run.shortages if is_short[n]])
+            reasons = tuple(compress(run.shortages.reasons, run.shortages.table[:, n].tolist()))
             return Status(plugin.codes[verdict], plugin.name, reasons)
         fork = plugin.fork(run.data, self.state, i, n)  # the filter's data for this node
         if run.with_nominees:
             add_nominees(plugin, fork, self.state.nominations.competitors_on(i, n))
         return plugin.status(fork, verdict)
+
+
+@cache
+def _verdicts_with(codes: tuple[Code, ...], code: Code) -> list[int]:
+    return [verdict for verdict, its_code in enumerate(codes) if its_code == code]
 
 
 def _restricted(nodes: Bools, within: Bools | None) -> Bools:

@@ -59,6 +59,8 @@ class PotentialVictims:
         How many pods a row has, and how many of its first ones violate no PDB if all are evicted.
     guards : int64[N]
         The `lowest_guard` of the pods that a row omits, or `NO_GUARD`.
+    is_stale : bool[N]
+        Whether a node's row must be prepared before it is read.
     versions : int64[N]
         How often each row has been computed.
     """
@@ -80,7 +82,7 @@ class PotentialVictims:
         self._terminating: Bools = np.zeros(len(cluster.pods), dtype=np.bool_)  # likewise, if it matters
         self._usage: Ints = np.zeros((len(cluster.resources) + 1, n_nodes), dtype=np.int64)
         self.max_free = FreeCapacity(self._usage)
-        self._is_stale: Bools = np.ones(n_nodes, dtype=np.bool_)
+        self.is_stale: Bools = np.ones(n_nodes, dtype=np.bool_)
         self.has_pods: Bools = np.zeros(n_nodes, dtype=np.bool_)
         self.pods: Ints = np.full((n_nodes, 1), NO_POD)
         self.sizes: Ints = np.zeros(n_nodes, dtype=np.int64)
@@ -105,13 +107,16 @@ class PotentialVictims:
         changed = [n for n in nodes if pods_on[n] is not self._pods_on[n]]
         is_bulk = len(changed) > max(_FEW_NODES, cluster.n_nodes // 4)
         for n in changed:
-            self._pods_on[n] = pods_on[n]
+            earlier_pods, pods_now = self._pods_on[n], pods_on[n]
+            self._pods_on[n] = pods_now
+            # The queue is in order of priority, so most changes add a pod that is no potential victim.
+            if pods_now and not self._is_lower[pods_now[-1]] and pods_now[:-1] == earlier_pods:
+                continue
             earlier, self._lower_on[n] = self._lower_on[n], None
             if is_bulk and earlier is None:
                 continue  # its row is stale already
-            # The queue is in order of priority, so most changes add a pod that is no potential victim.
             if (lower := self._lower_priority_pods(n)) != earlier:
-                self._is_stale[n] = True
+                self.is_stale[n] = True
                 if not is_bulk:
                     self._usage[:-1, n] = np.add.reduce(cluster.usage.take(lower, axis=0))
                     self._usage[POD_SLOTS, n] = self.has_pods[n] = len(lower)
@@ -132,7 +137,7 @@ class PotentialVictims:
         for j in marked:
             before[j] = now[j]
             if (n := state.node_of.item(j)) >= 0:
-                self._is_stale[n] = True
+                self.is_stale[n] = True
 
     def _follow_pdbs(self, state: State, pdb_tracker: PdbTracker) -> None:
         """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed.
@@ -144,9 +149,9 @@ class PotentialVictims:
         if self._last_allowed is not None:
             for budget in np.flatnonzero(allowed != self._last_allowed).tolist():
                 lowest = min(allowed.item(budget), self._last_allowed.item(budget))
-                self._is_stale[[n for n, count in self._charges[budget].items() if count > lowest]] = True
+                self.is_stale[[n for n, count in self._charges[budget].items() if count > lowest]] = True
             nodes = state.node_of[list(charged_pods ^ self._last_charged_pods)]
-            self._is_stale[nodes[nodes >= 0]] = True
+            self.is_stale[nodes[nodes >= 0]] = True
         self._pdb_moment = pdb_tracker.moment
         self._last_allowed = allowed
         self._last_charged_pods = charged_pods
@@ -159,7 +164,7 @@ class PotentialVictims:
 
     def prepare(self, state: State, pdb_tracker: PdbTracker, nodes: Ints) -> None:
         """Compute the rows of those of the given nodes that have no valid one."""
-        for n in nodes[self._is_stale.take(nodes)].tolist():
+        for n in nodes[self.is_stale.take(nodes)].tolist():
             pods, n_violating, self.guards[n] = self._in_reprieve_order(state, pdb_tracker, n)
             if (missing := len(pods) - self.pods.shape[1]) > 0:
                 self.pods = np.pad(self.pods, ((0, 0), (0, missing)), constant_values=NO_POD)
@@ -168,7 +173,7 @@ class PotentialVictims:
             self.sizes[n] = len(pods)
             self.n_compliant[n] = len(pods) - n_violating
             self.versions[n] += 1
-            self._is_stale[n] = False
+            self.is_stale[n] = False
 
     def _in_reprieve_order(self, state: State, pdb_tracker: PdbTracker, n: int) -> tuple[list[int], int, int]:
         """Return a node's evictable pods, how many of the first would violate a PDB, and its `guards`."""

@@ -27,13 +27,13 @@ import numpy as np
 from ...models.errors import InternalError
 from ...models.lazy_dataclass import dataclass
 from ..definitions import names
-from ..definitions.arrays import Bools, Ints
+from ..definitions.arrays import Bools
 from ..definitions.message import fit_error
 from ..definitions.status import Code, Status
 from ..rules.queue_preemption import preempts_by_priority
-from .candidate_cost import Candidate, cost_of
-from .capacity_dry_runs import CapacityDryRuns, dry_run_table
-from .dry_runs import NO_VICTIMS, Screening, screen
+from .candidate_cost import Candidate
+from .candidate_search import CandidateSearch
+from .dry_runs import NO_VICTIMS, screen
 from .failure_groups import failure_reasons
 from .filter_result import FilterResult
 from .group_victims import lower_units_on, nodes_with_atomic_groups
@@ -106,6 +106,10 @@ class Preemption:
             return f"preemption: {self.ineligible}"
         if self.limited:
             return f"preemption: {self.limited}"
+        return f"preemption: {fit_error(n_nodes, self.reason_counts(n_nodes))}"
+
+    def reason_counts(self, n_nodes: int) -> Counter[str]:
+        """Count the nodes by the reasons for which preemption does not help; a count may be 0."""
         counts: Counter[str] = Counter()
         counts[NOT_HELPFUL.message] = n_nodes
         if self.tried is not None and self.count_reasons is not None:
@@ -115,7 +119,7 @@ class Preemption:
                 unexplained[n] = False
                 counts.update(status.reasons)
             counts.update(self.count_reasons(unexplained))
-        return f"preemption: {fit_error(n_nodes, counts)}"
+        return counts
 
 
 def preempt(
@@ -163,8 +167,7 @@ def preempt(
     status_on = partial(_failure, dry_run_on, outcome.explained)
     outcome.count_reasons = partial(failure_reasons, framework, state, i, result, pdb_tracker, status_on)
     screening = screen(framework, state, i, result, pdb_tracker, potential)
-    promising = screening.promising.nonzero()[0]
-    if not promising.size:
+    if not np.count_nonzero(screening.promising):
         return outcome
     args = cast("DefaultPreemptionArgs", framework.profile.args(names.DEFAULT_PREEMPTION))
     min_candidates = max(
@@ -173,20 +176,14 @@ def preempt(
     )
     if not min_candidates:
         # Upstream still tries every node, but keeps no candidate. Such nodes count as not helpful.
-        potential[[n for n in promising.tolist() if isinstance(dry_run_on(n), Candidate)]] = False
+        promising = screening.promising.nonzero()[0].tolist()
+        potential[[n for n in promising if isinstance(dry_run_on(n), Candidate)]] = False
         return outcome
 
-    search = _CandidateSearch(cluster, screening, dry_run_on, min_candidates, outcome.failed)
-    # Some nodes fail, so a small margin usually lets the first batch suffice.
-    batch_size = min_candidates + min_candidates // 16
-    # The nodes that the last equal preemptor has tried cost little, so they all go into the first batch.
-    last_node = -1 if screening.inputs is None else dry_run_table(screening.inputs).last_node
-    start, end = 0, max(batch_size, int(promising.searchsorted(last_node, side="right")))
-    while start < len(promising) and not search.try_nodes(promising[start:end]):
-        start, end = end, end + batch_size
-    if search.best is not None:
-        if pdb_tracker.within_limits(search.best.victims):
-            outcome.best = search.best
+    best = CandidateSearch(cluster, screening, dry_run_on, min_candidates, outcome.failed).run()
+    if best is not None:
+        if pdb_tracker.within_limits(best.victims):
+            outcome.best = best
         else:
             outcome.limited = EVICTION_LIMIT_MESSAGE
     return outcome
@@ -197,77 +194,6 @@ def _failure(dry_run_on: Callable[[int], Candidate | Status], explained: list[St
     assert isinstance(status, Status)  # dry runs on many nodes at once agree with those on one
     explained.append(status)
     return status
-
-
-class _CandidateSearch:
-    """Keeps the cheapest candidate among the nodes that kube-scheduler would try, in `best`.
-
-    It tries the nodes in order until it has `min_candidates` candidates, of which one violates no PDB.
-    The statuses of individual dry runs are recorded in `failed`.
-    """
-
-    def __init__(
-        self,
-        cluster: Cluster,
-        screening: Screening,
-        dry_run_on: Callable[[int], Candidate | Status],
-        min_candidates: int,
-        failed: dict[int, Status],
-    ) -> None:
-        self.best: Candidate | None = None
-        self._cluster = cluster
-        self._screening = screening
-        self._dry_run_on = dry_run_on
-        self._n_missing = min_candidates
-        self._had_compliant = False  # in an earlier batch
-        self._failed = failed
-
-    def try_nodes(self, nodes: Ints) -> bool:
-        """Try the next promising nodes, the plain ones in a batch; return whether the search has ended."""
-        is_undecided = self._screening.special.take(nodes)
-        batch = None
-        if self._screening.inputs is None or np.count_nonzero(is_undecided) == len(nodes):
-            helps, is_compliant = np.zeros((2, len(nodes)), dtype=np.bool_)
-        else:
-            batch = CapacityDryRuns(self._screening.inputs, nodes)
-            # Fitting without a victim contradicts Filter, which `dry_run` reports.
-            is_undecided |= batch.fits ^ batch.helps
-            helps, is_compliant = batch.helps & ~is_undecided, batch.is_compliant & ~is_undecided
-        in_batch = helps.nonzero()[0]
-        for position in is_undecided.nonzero()[0].tolist():
-            if self._nodes_until_finished(helps[:position], is_compliant[:position]) is not None:
-                break
-            n = nodes.item(position)
-            if isinstance(candidate := self._dry_run_on(n), Status):
-                self._failed[n] = candidate
-            else:
-                helps[position], is_compliant[position] = True, not candidate.violations
-                self._keep_if_cheaper(candidate)
-
-        end = self._nodes_until_finished(helps, is_compliant)
-        if end is not None:
-            in_batch = in_batch[: in_batch.searchsorted(end)]
-        if batch is not None and in_batch.size:
-            self._keep_if_cheaper(batch.cheapest(in_batch))
-        self._n_missing -= int(np.count_nonzero(helps))
-        self._had_compliant |= bool(np.count_nonzero(is_compliant))
-        return end is not None
-
-    def _keep_if_cheaper(self, candidate: Candidate) -> None:
-        if self.best is None or cost_of(self._cluster, candidate) < cost_of(self._cluster, self.best):
-            self.best = candidate
-
-    def _nodes_until_finished(self, helps: Bools, is_compliant: Bools) -> int | None:
-        """Return after how many of the next nodes the search ends; None if it needs more than these.
-
-        `helps` marks the candidates among them, and `is_compliant` those that violate no PDB.
-        """
-        if np.count_nonzero(helps) < self._n_missing:
-            return None
-        end = helps.nonzero()[0].item(self._n_missing - 1) + 1 if self._n_missing > 0 else 0
-        if self._had_compliant:
-            return end
-        return max(end, int(is_compliant.argmax()) + 1) if np.count_nonzero(is_compliant) else None
 
 
 def _ineligible(

@@ -154,7 +154,6 @@ class Framework:
         }
         self._static_results: dict[Hashable, StaticResult] = {}
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
-        self._has_only_built_in_plugins = all(map(BUILT_IN.issuperset, profile.points.values()))
         self._none_rejected = np.zeros(cluster.n_nodes, dtype=np.uint8)
         self.last_failed = False
         self.resources_filter = next((p for p in self._filters if isinstance(p, NodeResourcesFit)), None)
@@ -238,7 +237,7 @@ class Framework:
             The nodes whose verdicts matter; per-node filters skip the others.
         """
         cycle = self.pre_filter(state, i)
-        result = FilterResult(cycle, state, self._static_result(cycle))
+        result = FilterResult(cycle, state, self.static_result(cycle))
         if cycle.rejected is not None:
             return result
         nominated = nominated and bool(state.nominated)
@@ -261,7 +260,7 @@ class Framework:
             result.add(run)
         return result
 
-    def _static_result(self, cycle: CycleState) -> StaticResult:
+    def static_result(self, cycle: CycleState) -> StaticResult:
         """Return the result of a cycle's first filters. It holds the arrays whose ids are its key."""
         identities = []
         for plugin, data in cycle.active_filters if cycle.rejected is None else ():
@@ -398,7 +397,7 @@ class Framework:
         allocator fails on a node or is not the last filter, or a user's plugin may read the claims.
         """
         cycle, devices = self.pre_filter(state, i), self.device_filter
-        if devices is None or not (cycle.filters_sequentially and self._has_only_built_in_plugins):
+        if devices is None or not (cycle.filters_sequentially and self.profile.is_built_in):
             return None
         last, data = cycle.active_filters[-1]
         key = ~self.cluster.pods[i].cls_ignoring_claims  # negative, unlike a class
@@ -539,7 +538,7 @@ class Framework:
         """Whether other pods affect pod i's filters only through resources, also after some are removed."""
         cycle = self.pre_filter(state, i)
         return (
-            self._has_only_built_in_plugins
+            self.profile.is_built_in
             and cycle.rejected is None
             and all(
                 p is self.resources_filter or isinstance(p, StaticFilter) for p, _ in cycle.active_filters

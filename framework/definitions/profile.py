@@ -109,6 +109,11 @@ class Profile:
         return all(plugin in self.points[point] for point in points)
 
     @cached_property
+    def is_built_in(self) -> bool:
+        """Whether it calls no user's plugin."""
+        return all(map(names.BUILT_IN.issuperset, self.points.values()))
+
+    @cached_property
     def preempts(self) -> bool:
         """Whether PostFilter reaches preemption.
 

@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from .dry_runs import cheapest_node, update_dry_runs
-from .free_capacity import exclude_short_nodes, update_free_capacity
+from .dry_runs import search_candidates
+from .free_capacity import exclude_short_nodes, find_shortages, update_free_capacity
 from .group_reprieve import reprieve_units
 from .node_ranks import rank_nodes
 from .spread_choice import best_node_with_spread
@@ -21,20 +21,20 @@ class Loops(NamedTuple):
 
     rank_nodes: Callable[..., None]
     exclude_short_nodes: Callable[..., None]
+    find_shortages: Callable[..., None]
     update_free_capacity: Callable[..., None]
     best_node_with_spread: Callable[..., int]
-    update_dry_runs: Callable[..., None]
-    cheapest_node: Callable[..., int]
+    search_candidates: Callable[..., tuple[int, int, int, int, int]]
     reprieve_units: Callable[..., int]
 
 
 INTERPRETED: Final = Loops(
     rank_nodes,
     exclude_short_nodes,
+    find_shortages,
     update_free_capacity,
     best_node_with_spread,
-    update_dry_runs,
-    cheapest_node,
+    search_candidates,
     reprieve_units,
 )
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ..definitions.arrays import Bools, Ints
-    from .types import DenseTable, Table
+    from .types import BoolTable, DenseTable, Table
 
 
 def exclude_short_nodes(passed: Bools, free: DenseTable, demands: Table) -> None:
@@ -19,6 +19,19 @@ def exclude_short_nodes(passed: Bools, free: DenseTable, demands: Table) -> None
             has_node |= passed[n]
         if not has_node:
             return
+
+
+def find_shortages(is_short: BoolTable, free: DenseTable, demands: Table) -> None:
+    """Fill `Shortages.table`, given a row (resource, amount) for each request."""
+    union = is_short[len(demands) + 1]
+    union[:] = False
+    for k in range(len(demands) + 1):
+        r, amount = (demands[k - 1, 0], demands[k - 1, 1]) if k else (len(free) - 1, 1)
+        row, marks = free[r], is_short[k]
+        for n in range(len(union)):
+            marks[n] = row[n] < amount
+        for n in range(len(union)):
+            union[n] |= marks[n]
 
 
 def update_free_capacity(

@@ -20,7 +20,7 @@ from ...models.kubernetes.config import NodeResourcesBalancedAllocationArgs, Plu
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.releases import BalancedAllocation
-from ..rules.scored_resources import Amounts, ScoredResources
+from ..rules.scored_resources import Amounts, ScoredResources, weighted_rows
 from .base import MAX_NODE_SCORE, Scope, ScorePlugin
 
 if TYPE_CHECKING:
@@ -38,14 +38,14 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
 
     def __init__(self, cluster: Cluster, args: PluginArgs) -> None:
         super().__init__(cluster, args)
-        self._resources = cast("NodeResourcesBalancedAllocationArgs", args).resources
+        self._resources = weighted_rows(cluster, cast("NodeResourcesBalancedAllocationArgs", args).resources)
         self._scored: dict[tuple[int, ...], ScoredResources | None] = {}
 
     def pre_score(self, state: State, i: int, nodes: Ints) -> ScoredResources | None:
         """Choose the resources that count; skips a pod that requests none of them."""
         request = self.cluster.pods[i].request
         if request not in self._scored:
-            requests_any = any(request[self.cluster.resource_index[item.name]] for item in self._resources)
+            requests_any = any(request[r] for r, _ in self._resources)
             self._scored[request] = (
                 ScoredResources.of(self.cluster, i, self._resources, defaults=False) if requests_any else None
             )

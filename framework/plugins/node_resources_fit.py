@@ -14,6 +14,7 @@ most_allocated.go, requested_to_capacity_ratio.go).
 
 from collections.abc import Sequence
 from functools import cached_property
+from operator import gt
 from typing import TYPE_CHECKING, ClassVar, Final, cast
 
 import numpy as np
@@ -30,7 +31,7 @@ from ..dra.extended import nodes_with_allocatable as nodes_that_offer
 from ..index.caches import Dependency, cached, recently_used
 from ..index.shortfalls import Shortfall, short_of
 from ..loops.active import loops_for
-from ..rules.scored_resources import Amounts, ScoredResources
+from ..rules.scored_resources import Amounts, ScoredResources, weighted_rows
 from ..state.free_capacity import POD_SLOTS, FreeCapacity, free_on
 from .base import MAX_NODE_SCORE, LocalFilter, Nodes, ScorePlugin, Verdicts
 
@@ -65,7 +66,21 @@ class ResourceRequests:
     @cached_property
     def table(self) -> Ints:
         """The index and the amount of each resource; int64[R, 2]."""
-        return np.array(self.rows + self.amounts, dtype=np.int64).reshape(2, -1).T
+        return np.array((self.rows, self.amounts), dtype=np.int64).T
+
+
+@dataclass(slots=True, eq=False)
+class Shortages:
+    """The possible reasons of a rejection. `table` has a mask of nodes for each, and then their union."""
+
+    reasons: list[str]
+    table: Bools
+
+    @property
+    def union(self) -> Bools:
+        """The nodes that have any shortage; read-only."""
+        mask: Bools = self.table[-1]
+        return mask
 
 
 @dataclass(slots=True, eq=False)
@@ -89,6 +104,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         fit = cast("NodeResourcesFitArgs", args)
         self._is_checked = checked_resources(cluster, fit)
         self.strategy = fit.scoring_strategy
+        self._scored_rows = weighted_rows(cluster, self.strategy.resources)
         shape = self.strategy.requested_to_capacity_ratio
         self.shape: Ints = np.zeros(0, dtype=np.int64)
         if self.strategy.type == "RequestedToCapacityRatio":
@@ -132,9 +148,9 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
     def filter_nodes(self, data: ResourceRequests, state: State, i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes."""
-        is_all = isinstance(nodes, slice) and nodes == _ALL
-        free = self.free_capacity(state) if is_all else free_on(state, nodes)
-        return self.verdicts_of(data, self.shortages(data, free, nodes), nodes)
+        if isinstance(nodes, slice) and nodes == _ALL:
+            return self.verdicts_of(data, self.shortages(data, self.free_capacity(state)))
+        return self.verdicts_of(data, self.shortages(data, free_on(state, nodes), nodes), nodes)
 
     def passing(self, data: ResourceRequests, state: State, i: int) -> Bools:
         """Return the nodes that have no shortage."""
@@ -143,7 +159,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     def fitting(self, data: ResourceRequests, free: Amounts, among: Bools) -> Bools:
         """Return those nodes of a mask that have no shortage, given the `free` capacity of all nodes."""
         if (loops := loops_for(self.cluster)) is None or any(data.served_by_devices):
-            return among & ~any_shortage(self.shortages(data, free))
+            return among & ~self.shortages(data, free).union
         passed = among.copy()
         loops.exclude_short_nodes(passed, free, data.table)
         return passed
@@ -155,29 +171,42 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         priority = self.cluster.pods[i].priority
         return recently_used(self._free_by_priority, priority, FreeCapacity, _MAX_PRIORITIES).of(state, i)
 
-    def shortages(
-        self, data: ResourceRequests, free: Amounts, nodes: Nodes = _ALL
-    ) -> list[tuple[str, Bools]]:
-        """Return each possible reason and the mask of the nodes that have it, given their `free` capacity."""
-        shortages = [(TOO_MANY_PODS, free[POD_SLOTS] < 1)]
-        for r, amount, is_served in zip(data.rows, data.amounts, data.served_by_devices, strict=True):
-            is_short = free[r] < amount
-            if is_served:  # devices may serve resources that the node lacks; DynamicResources checks those
-                is_short &= nodes_that_offer(self.cluster, self.cluster.resources[r])[nodes]
-            shortages.append((self._reasons[r], is_short))
-        return shortages
+    def shortages(self, data: ResourceRequests, free: Amounts, nodes: Nodes = _ALL) -> Shortages:
+        """Return the shortages of some nodes, given their `free` capacity."""
+        table = np.empty((len(data.rows) + 2, free.shape[1]), dtype=np.bool_)
+        if (
+            nodes is _ALL
+            and (loops := loops_for(self.cluster)) is not None
+            and not any(data.served_by_devices)
+        ):
+            loops.find_shortages(table, free, data.table)
+        else:
+            union = np.less(free[POD_SLOTS], 1, out=table[0])
+            for k, r in enumerate(data.rows):
+                is_short = np.less(free[r], data.amounts[k], out=table[k + 1])
+                if data.served_by_devices[k]:  # DynamicResources checks the nodes that lack the resource
+                    is_short &= nodes_that_offer(self.cluster, self.cluster.resources[r])[nodes]
+                union = union | is_short
+            table[-1] = union
+        return Shortages(self.possible_reasons(data), table)
 
-    def verdicts_of(
-        self, data: ResourceRequests, shortages: Sequence[tuple[str, Bools]], nodes: Nodes = _ALL
-    ) -> Verdicts:
+    def possible_reasons(self, data: ResourceRequests) -> list[str]:
+        """Return the reason for a lack of pod slots, and that for each request."""
+        return [TOO_MANY_PODS, *map(self._reasons.__getitem__, data.rows)]
+
+    def exceeds_any_node(self, data: ResourceRequests) -> bool:
+        """Whether a request is above the whole allocatable of some node."""
+        return any(map(gt, data.amounts, map(self._smallest.__getitem__, data.rows)))
+
+    def verdicts_of(self, data: ResourceRequests, shortages: Shortages, nodes: Nodes = _ALL) -> Verdicts:
         """Return the verdicts of some nodes, given their `shortages`."""
-        verdicts = any_shortage(shortages).view(np.uint8)
+        verdicts = shortages.union.view(np.uint8)
         if not self.cluster.release.oversized_unresolvable:  # 1.33 reports this as an ordinary shortage
             return verdicts
         oversized = None
-        for r, amount, (_, is_short) in zip(data.rows, data.amounts, shortages[1:], strict=True):
-            if amount > self._smallest[r]:
-                exceeds = is_short & (self.cluster.allocatable[r][nodes] < amount)
+        for k, r in enumerate(data.rows):
+            if (amount := data.amounts[k]) > self._smallest[r]:
+                exceeds = shortages.table[k + 1] & (self.cluster.allocatable[r][nodes] < amount)
                 oversized = exceeds if oversized is None else oversized | exceeds
         # An oversized request is also insufficient, so the sum is 0, `_SHORT` or `_OVERSIZED`.
         return verdicts if oversized is None else verdicts + oversized.view(np.uint8)
@@ -261,7 +290,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         request = self.cluster.pods[i].score_request
         scored = self._scored.get(request)
         if scored is None:
-            scored = ScoredResources.of(self.cluster, i, self.strategy.resources, defaults=True)
+            scored = ScoredResources.of(self.cluster, i, self._scored_rows, defaults=True)
             self._scored[request] = scored
         return scored
 
@@ -292,14 +321,6 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             case "RequestedToCapacityRatio":
                 points = self.shape[(np.minimum(used, allocatable) * 100 // allocatable).astype(np.int64)]
         return points.astype(np.int64, copy=False)
-
-
-def any_shortage(shortages: Sequence[tuple[str, Bools]]) -> Bools:
-    """Return the nodes that have any of some `NodeResourcesFit.shortages`; read-only."""
-    union = shortages[0][1]
-    for _, is_short in shortages[1:]:
-        union = union | is_short
-    return union
 
 
 def checked_resources(cluster: Cluster, fit: NodeResourcesFitArgs) -> list[bool]:

@@ -69,6 +69,11 @@ def _selection(cluster: Cluster, weighted: tuple[tuple[int, int], ...], defaults
     )
 
 
+def weighted_rows(cluster: Cluster, resources: Sequence[ResourceSpec]) -> list[tuple[int, int]]:
+    """Return the index and the weight of each resource that is configured for a scorer."""
+    return [(cluster.resource_index[item.name], item.weight) for item in resources]
+
+
 @dataclass(eq=False, slots=True)
 class ScoredResources:
     """The R resources that a scorer considers for a class of pods.
@@ -86,7 +91,7 @@ class ScoredResources:
 
     @classmethod
     def of(
-        cls, cluster: Cluster, i: int, resources: Sequence[ResourceSpec], *, defaults: bool
+        cls, cluster: Cluster, i: int, resources: Sequence[tuple[int, int]], *, defaults: bool
     ) -> ScoredResources:
         """Choose the resources that count for pod i.
 
@@ -95,8 +100,8 @@ class ScoredResources:
         cluster : Cluster
         i : int
             Resources other than cpu, memory and ephemeral-storage are omitted unless the pod requests them.
-        resources : sequence of ResourceSpec
-            As configured.
+        resources : sequence of (int, int)
+            The result of `weighted_rows`.
         defaults : bool
             Whether cpu and memory count with the scorer's defaults.
         """
@@ -104,10 +109,10 @@ class ScoredResources:
         request = info.score_request if defaults else info.request
         weighted: list[tuple[int, int]] = []
         cells: list[int] = []
-        for item in resources:
-            if (r := cluster.resource_index[item.name]) <= EPHEMERAL_STORAGE or request[r]:
-                weighted.append((r, item.weight))
-                cells += r, request[r], item.weight, int(defaults and r in _WITH_DEFAULTS)
+        for r, weight in resources:
+            if r <= EPHEMERAL_STORAGE or request[r]:
+                weighted.append((r, weight))
+                cells += r, request[r], weight, 1 if defaults and r in _WITH_DEFAULTS else 0
         table: Amounts = np.array(cells, dtype=cluster.dtype).reshape(-1, 4)
         return cls(_selection(cluster, tuple(weighted), defaults), table)
 

@@ -15,11 +15,13 @@ from support.generators.families import TINY, cluster_or_skip
 from support.paths import DATA
 from support.sweeps import seeds
 
-from kubestow.framework.cycle.capacity_dry_runs import CapacityDryRuns
+from kubestow.framework.cycle.candidate_cost import Candidate
+from kubestow.framework.cycle.candidate_search import CandidateSearch
 from kubestow.framework.cycle.cycle import apply, schedule_one
-from kubestow.framework.cycle.dry_runs import inputs_of
+from kubestow.framework.cycle.dry_runs import Screening, inputs_of
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import framework_for
+from kubestow.framework.definitions.status import Code, Status
 from kubestow.framework.loops import active, group_reprieve, node_ranks
 from kubestow.framework.plugins.base import NodeCapacity
 from kubestow.framework.runs.greedy import run_to_quiescence
@@ -210,19 +212,28 @@ def cycles_of(index):
     return cycles
 
 
-def dry_runs_of(index):
-    """Return each node's candidate for some preemptors, with a further capacity and with forced victims."""
+def searches_of(index):
+    """Return the searches of some preemptors, with a further capacity, forced victims and special nodes."""
     rng, state, pdb_tracker = np.random.default_rng(0), State.initial(index), PdbTracker(index)
-    nodes, candidates = np.arange(index.n_nodes), []
+    nodes, searches = np.arange(index.n_nodes), []
     capacity = NodeCapacity(nodes >= 0, rng.integers(0, 3, len(index.pods)), rng.integers(-2, 3, len(nodes)))
     forced = np.array([rng.choice([-1, -1, *state.pods_on(n)]) for n in nodes])
+
+    def dry_run_on(n):
+        pods = state.pods_on(n)
+        return Candidate(n, pods[:1], n % 2) if pods and n % 3 else Status(Code.UNSCHEDULABLE)
+
     for evicted in (*index.bound[:2], None):  # charging a PDB changes the result, but no capacity
         for i in index.pending[::4]:
             inputs = inputs_of(framework_for(index, i), state, i, pdb_tracker)
-            runs = CapacityDryRuns(inputs._replace(capacities=(capacity,), forced=forced), nodes)
-            candidates.append([runs.cheapest(nodes[[n]]) if runs.helps[n] else runs.fits[n] for n in nodes])
+            inputs = inputs._replace(capacities=(capacity,), forced=forced)
+            single_nodes = [(nodes == n, nodes < 0) for n in nodes]
+            for promising, special in (*single_nodes, *(rng.random((4, 2, len(nodes))) < [[0.8], [0.2]])):
+                screening, failed = Screening(promising, special, inputs), {}
+                search = CandidateSearch(index, screening, dry_run_on, int(rng.integers(1, 6)), failed)
+                searches.append((search.run(), failed))
         pdb_tracker.charge([] if evicted is None else [evicted])
-    return candidates
+    return searches
 
 
 def steps_of(index):
@@ -237,8 +248,8 @@ def test_cycles_are_equal_on_uneven_nodes_with_any_scoring(seed, with_and_withou
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_dry_runs_are_equal_with_a_further_capacity_and_forced_victims(seed, with_and_without):
-    with_loops, without = with_and_without(dry_runs_of, uneven_round(seed))
+def test_searches_are_equal_with_a_further_capacity_and_forced_victims(seed, with_and_without):
+    with_loops, without = with_and_without(searches_of, uneven_round(seed))
     assert with_loops == without
 
 
