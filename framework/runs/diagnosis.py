@@ -22,6 +22,7 @@ from ..plugins.scheduling_gates import gates_message
 from ..rules.groups import Group
 from ..workload.reasons import Reason, reasons_of_group
 from ..workload.units import group_in_cycle
+from .shortage_messages import shortage_message
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
@@ -118,12 +119,15 @@ def _pdbs_after_evictions(cluster: Cluster, state: State) -> PdbTracker:
 
 def _diagnose_with_cache_key(cluster: Cluster, state: State, i: int) -> tuple[Hashable, Diagnosis]:
     """Diagnose pod i; also return the key shared by all pods with the same diagnosis."""
-    framework = framework_for(cluster, i)
+    framework, pdb_tracker = framework_for(cluster, i), _pdbs_after_evictions(cluster, state)
+    if (shortage := shortage_message(framework, state, i, pdb_tracker)) is not None:
+        message, plugins = shortage
+        return cluster.pods[i].cls, Diagnosis(message, _in_profile_order(framework, plugins))
     result = framework.filter_all(state, i, nominated=True)
     # Errors and PreFilter rejections name the pod's claims, so only pods of its class can share them.
     mentions_claims = result.pre_filter is not None or bool(result.error())
     cache_key = cluster.pods[i].cls if mentions_claims else equivalence_key(cluster, state, i)
-    return cache_key, _diagnosis_of(framework, state, i, result, _pdbs_after_evictions(cluster, state))
+    return cache_key, _diagnosis_of(framework, state, i, result, pdb_tracker)
 
 
 def diagnose_alone(framework: Framework, state: State, i: int, pdb_tracker: PdbTracker) -> Diagnosis:
@@ -136,9 +140,7 @@ def _diagnosis_of(
 ) -> Diagnosis:
     """Turn pod i's filter results into its diagnosis, running preemption if no node passes."""
     cluster = framework.cluster
-    rejection = result.pre_filter
-    rejectors = {rejection.plugin} if rejection is not None else set(result.plugins)
-    blocked_by = tuple(name for name in framework.profile.rejectors if name in rejectors)
+    blocked_by = _in_profile_order(framework, result.plugins)
     binding_error = None if result.error() else framework.binding_error(state, i)
     if len(result.feasible) and binding_error is not None:  # the filters pass, but Reserve or PreBind fails
         return Diagnosis(binding_error.message, (*blocked_by, binding_error.plugin))
@@ -153,6 +155,10 @@ def _diagnosis_of(
         cycle = Cycle(i, result)
         run_post_filter(framework, state, cycle, pdb_tracker)
     return Diagnosis(cycle.message(cluster.n_nodes), blocked_by)
+
+
+def _in_profile_order(framework: Framework, plugins: frozenset[str]) -> tuple[str, ...]:
+    return tuple(filter(plugins.__contains__, framework.profile.rejectors))
 
 
 # Each `_latest_…` function returns one dictionary per cluster, which its callers fill.
