@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...models.extensions import ACTIVE
 from ...models.kubernetes.annotations import RETRIED
 from ...models.lazy_dataclass import dataclass
 from ...runtime.memory import bulk_allocation, collect_young
@@ -44,7 +45,8 @@ from ..workload.units import group_in_cycle, initial_state, scheduling_units
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
-_CYCLES_PER_COLLECTION: Final = 256  # the garbage collector is paused during a run, and called this often
+# The garbage collector is paused during a run. Only users' code leaves reference cycles, and needs it.
+_CYCLES_PER_COLLECTION: Final = 256
 _REPORTS_PER_PASS: Final = 2000
 
 
@@ -104,6 +106,7 @@ class _GreedyRun:
         self._pdb_tracker = PdbTracker(cluster)
         self._state = initial_state(cluster)
         self._watched = watched
+        self._runs_user_code = bool(ACTIVE) or not all(p.is_built_in for p in cluster.profiles.values())
         # The pods that are retried later, and after what. Members of a group go with their group.
         self._delayed = {
             i: after
@@ -147,7 +150,7 @@ class _GreedyRun:
         for number, unit in enumerate(
             scheduling_units(self._cluster, self._pending, is_first_pass=self.outcome.passes == 1), 1
         ):
-            if number % _CYCLES_PER_COLLECTION == 0:
+            if self._runs_user_code and number % _CYCLES_PER_COLLECTION == 0:
                 collect_young()
             if (number - 1) % stride == 0 or isinstance(unit, Group):
                 self._listener(phase, n_tried, len(self._pending))

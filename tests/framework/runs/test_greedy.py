@@ -1,11 +1,15 @@
 """The greedy baseline: passes, preemption and nominations."""
 
+import gc
+
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
+from support.generators.families import TINY, cluster_or_skip
 from support.runners.moves import format_moves
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.greedy import run_to_quiescence
+from kubestow.runtime.memory import collection_paused
 
 
 class Run:
@@ -318,3 +322,15 @@ def test_repeatedly_lost_nominations_end_run(monkeypatch):
     monkeypatch.setattr("kubestow.framework.runs.greedy._GreedyRun._has_quorum", lambda *_: False)
     run = Run(*GANG_WITHOUT_VICTIMS, release="1.37")
     assert (run.placed, run.outcome.steps) == ({}, [])
+
+
+@pytest.mark.parametrize("generate", TINY, ids=lambda generate: generate.__name__)
+def test_built_in_plugins_leave_no_reference_cycles(generate):
+    """The garbage collector does not run during such a round."""
+    for seed in range(4):
+        index = cluster_or_skip(generate(seed))
+        run_to_quiescence(index)  # imports and fills caches
+        with collection_paused():
+            gc.collect(1)
+            run_to_quiescence(index)
+            assert gc.collect(1) == 0
