@@ -1,4 +1,7 @@
-"""Build the plan document from an outcome, with a reason for each unscheduled pod."""
+"""Build the plan document from an outcome, with a reason for each unscheduled pod.
+
+Entries are copied from blank ones, which takes a fraction of the time and memory of validating new ones.
+"""
 
 from __future__ import annotations
 
@@ -93,6 +96,7 @@ def build_plan(
     elif outcome.victims:
         preemptors = (cluster.pods[i].pod for i, victims in outcome.nominations.items() if victims)
         conditions += ranking_conditions(cluster.snapshot, preemptors)
+    binding, nomination = Binding(pod="", node=""), Nomination(pod="", node="", victims=(), waits_for=None)
     plan = Plan(
         conditions=conditions,
         other_systems=deciding_systems(cluster.snapshot) if scheduler == "greedy" else (),
@@ -102,16 +106,17 @@ def build_plan(
         tiers=(),
         steps=steps,
         bindings=tuple(
-            Binding(pod=keys[i], node=names[n])
+            copy_with(binding, pod=keys[i], node=names[n])
             for i, n in outcome.placed.items()
             if i not in outcome.nominations
         ),
         nominations=tuple(
-            Nomination(
+            copy_with(
+                nomination,
                 pod=keys[i],
                 node=names[outcome.placed[i]],
-                victims=tuple(keys[v] for v in victims),
-                waits_for=tuple(keys[j] for j in waits_for.get(i, ())) or None,
+                victims=tuple([keys[v] for v in victims]),
+                waits_for=tuple([keys[j] for j in waits_for.get(i, ())]) or None,
             )
             for i, victims in outcome.nominations.items()
             if i in outcome.placed
@@ -156,14 +161,15 @@ def bound_fields(valuation: ObjectiveVector, bounds: Mapping[str, Bound]) -> dic
 def _evictions(cluster: Cluster, outcome: Outcome, valuation: ObjectiveVector) -> tuple[Eviction, ...]:
     """List the victims, except those that were already terminating in the input."""
     initial_node, bound_to = State.initial(cluster).node_of, bound_nodes(outcome.moves)
-    evictions = []
+    blank, evictions = Eviction(pod="", node="", preemptor=None, violates=()), []
     for victim, preemptor in outcome.victims.items():
         if cluster.pods[victim].terminating:
             continue
         # Greedy may evict a pod that it has bound earlier in the same round, which has no initial node.
         node = int(initial_node[victim]) if initial_node[victim] >= 0 else bound_to[victim]
         evictions.append(
-            Eviction(
+            copy_with(
+                blank,
                 pod=cluster.pods[victim].key,
                 node=cluster.node_names[node],
                 preemptor=None if preemptor is None else cluster.pods[preemptor].key,
@@ -175,7 +181,6 @@ def _evictions(cluster: Cluster, outcome: Outcome, valuation: ObjectiveVector) -
 
 def steps_of(cluster: Cluster, outcome: Outcome) -> tuple[Step, ...]:
     """Return the moves of an outcome as the steps of a plan."""
-    # Copying a step takes a fraction of the time and memory of validating a new one.
     binding, marking, leaving = Step(bind="pod", node="node"), Step(mark="pod"), Step(leave="pod")
     pods, steps = cluster.pods, []
     for move in outcome.moves:
@@ -202,13 +207,14 @@ def _unschedulable(
     if deadline < NEVER:
         deadline = max(deadline, Deadline(peek_clock() + _MIN_DIAGNOSIS_SECONDS))
     diagnoses: dict[Hashable, Diagnosis] = {}
-    entries = []
+    blank, entries = Unschedulable(pod="", message="", blocked_by=()), []
     for i, reason_key in pods:
         if reason_key not in diagnoses:
             is_late = deadline < NEVER and peek_clock() > deadline.at
             diagnoses[reason_key] = Diagnosis(NOT_DIAGNOSED) if is_late else diagnose(cluster, end, i)
         entries.append(
-            Unschedulable(
+            copy_with(
+                blank,
                 pod=cluster.pods[i].key,
                 message=diagnoses[reason_key].message,
                 blocked_by=diagnoses[reason_key].blocked_by,

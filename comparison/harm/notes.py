@@ -27,8 +27,8 @@ def harm_notes(*rounds: SolvedRound, deadline: Deadline = NEVER, counts_pods: bo
 
 def victim_notes(preemptions: Preemptions, deadline: Deadline = NEVER) -> Iterator[str]:
     """Yield the notes on what follows from some evictions."""
-    snapshot, source, victims = preemptions.snapshot, preemptions.source, preemptions.victims
-    evicted = [pod for pod in snapshot.pods_named(victims) if not pod.is_terminating]
+    snapshot, source = preemptions.snapshot, preemptions.source
+    evicted = [pod for pod in preemptions.victim_pods if not pod.is_terminating]
     if not evicted:
         return
     if cascade := describe_cascade(preemptions, evicted, deadline):

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from ...framework.index.cluster import Cluster
+    from ...models.kubernetes.pod import Pod
     from ...models.plan import Plan
     from ...models.snapshot import Snapshot
 
@@ -65,10 +66,14 @@ class Preemptions:
         """The snapshot's index."""
         return self.index or build_cluster(self.snapshot)
 
+    @cached_property
+    def victim_pods(self) -> list[Pod]:
+        """The victims that the snapshot has, in input order."""
+        return self.snapshot.pods_named(self.victims)
+
     def broken_gangs(self) -> tuple[BrokenGang, ...]:
         """Return the running gangs that end below their `minCount`."""
-        victims = self.snapshot.pods_named(self.victims)
-        if not any(pod.spec.scheduling_group or pod.spec.workload_ref for pod in victims):
+        if not any(pod.spec.scheduling_group or pod.spec.workload_ref for pod in self.victim_pods):
             return ()
         outcome = self.outcome_on(self.cluster)
         return tuple(
@@ -78,8 +83,7 @@ class Preemptions:
 
     def harm_fields(self) -> dict[str, Any]:
         """Return a plan's `broken_gangs` and `protected_victims`."""
-        victims = self.snapshot.pods_named(self.victims)
-        running = (pod for pod in victims if pod.spec.node_name and not pod.is_terminating)
+        running = (pod for pod in self.victim_pods if pod.spec.node_name and not pod.is_terminating)
         protected = tuple(
             ProtectedVictim(pod=pod.key, protection=kind)
             for pod in running

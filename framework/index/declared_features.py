@@ -15,6 +15,8 @@ RESTART_ALL: Final = "RestartAllContainersOnContainerExits"
 HOST_NETWORK_USERS: Final = "UserNamespacesHostNetworkSupport"
 BIND_MOUNT_OPTIONS: Final = "VolumeBindMountOptions"  # 1.37
 
+_NO_FEATURES: Final[frozenset[str]] = frozenset()
+
 
 def required_features(spec: PodSpec) -> frozenset[str]:
     """Return the features that a pod needs of its node."""
@@ -27,4 +29,4 @@ def required_features(spec: PodSpec) -> frozenset[str]:
             features.add(BIND_MOUNT_OPTIONS)
     if spec.host_network and spec.host_users is False:
         features.add(HOST_NETWORK_USERS)
-    return frozenset(features)
+    return frozenset(features) or _NO_FEATURES

@@ -183,25 +183,23 @@ class NodeVolumeLimits(FilterPlugin):
         n_exclusive_by_driver, has_irregular = attachments_of(cluster).volume_kinds
         arriving = partial(state.nominations.competing_sum, i)
         headroom = self._headroom(data)
-        stays_below_limit = headroom >= arriving(volume_counts(cluster))
         if has_irregular[i] or len(data.volumes.exclusive) != 1:
             # No single sum describes this pod. On the nodes that stay below the limit, the filter always
             # passes, like a resource that no pod uses.
-            return NodeCapacity(
-                nodes=stays_below_limit,
-                usage=_no_usage(cluster),
-                spare=np.zeros_like(headroom),
-                verdict=_FULL,
-            )
+            stays_below_limit = headroom >= arriving(volume_counts(cluster))
+            return NodeCapacity(stays_below_limit, _no_usage(cluster), np.zeros_like(headroom), _FULL)
 
         # The sum is exact on nodes that have the driver, and no running or nominated irregular volume.
-        regular = ~self._lacks_driver(data.volumes) & (arriving(has_irregular) == 0)
-        hosts = state.node_of[_irregular_pods(cluster)]
-        regular[hosts[hosts >= 0]] = False
+        nodes = ~self._lacks_driver(data.volumes)
+        if (irregular_pods := _irregular_pods(cluster)).size:
+            nodes &= arriving(has_irregular) == 0
+            hosts = state.node_of[irregular_pods]
+            nodes[hosts[hosts >= 0]] = False
+            # On a node that stays below the limit, an inexact sum does no harm: `spare` is never negative.
+            nodes |= headroom >= arriving(volume_counts(cluster))
         driver, _, _ = data.volumes.exclusive[0]
         usage = n_exclusive_by_driver[driver]
-        # On a node that stays below the limit, an inexact sum does no harm: `spare` is never negative there.
-        return NodeCapacity(stays_below_limit | regular, usage, headroom - arriving(usage), _FULL)
+        return NodeCapacity(nodes, usage, headroom - arriving(usage), _FULL)
 
     def _headroom(self, data: _Incoming) -> Ints:
         """Return how many more volumes each node can attach after the pod's; negative if they may not fit.

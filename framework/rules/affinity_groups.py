@@ -62,9 +62,13 @@ def matching_term_groups(cluster: Cluster, kind: TermKind, i: int) -> tuple[Term
     return tuple([groups[k] for k in sorted(numbers)])
 
 
-@cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_class))
 def matching_carriers(cluster: Cluster, kind: TermKind, i: int) -> tuple[TermGroup, ...]:
     """Return the `matching_term_groups` summed by family. Each sum's term lacks the `NotIn` requirements."""
+    return _summed_by_family(cluster, kind, i) if term_groups(cluster, kind) else ()
+
+
+@cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_class))
+def _summed_by_family(cluster: Cluster, kind: TermKind, i: int) -> tuple[TermGroup, ...]:
     groups, matchers = term_groups(cluster, kind), cluster.matchers
     sums = []
     for family, excepted in _matching_families(cluster, kind, i):
@@ -98,8 +102,6 @@ class _Family:
 
 def _matching_families(cluster: Cluster, kind: TermKind, i: int) -> list[tuple[_Family, set[int]]]:
     """Return the families of which a term matches incoming pod i, each with the members that do not."""
-    if not term_groups(cluster, kind):
-        return []
     namespace, labels = cluster.pods[i].namespace, cluster.pods[i].labels
     families = []
     for family in _family_index(cluster, kind).matching(namespace, labels):

@@ -176,7 +176,7 @@ def _total(
     return total
 
 
-def _as_integer_requests(total: Amounts) -> dict[str, int]:
+def _as_integer_requests(total: Mapping[str, Fraction]) -> dict[str, int]:
     return {
         name: amount(name, quantity)
         for name, quantity in total.items()
@@ -186,6 +186,11 @@ def _as_integer_requests(total: Amounts) -> dict[str, int]:
 
 def pod_requests(pod: Pod) -> dict[str, int]:
     """Return the requests of a pending pod, from its spec alone."""
+    spec = pod.spec
+    if len(containers := spec.containers) == 1 and not (
+        spec.init_containers or spec.resources or spec.overhead
+    ):
+        return _as_integer_requests(containers[0].resources.requests)  # there is nothing to combine
     return _as_integer_requests(_total(pod, _spec_requests, pod_level_requests(pod)))
 
 
