@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ..framework.index.caches import Dependency, cached
 from ..framework.rules.budgets import budgets, charged_budgets
 from ..framework.rules.eviction_limits import broken_limits
 from ..framework.rules.eviction_units import preemptor_nodes
@@ -174,10 +175,24 @@ def _preference_tiers(cluster: Cluster, outcome: Outcome, end: State, prefer: st
 
 
 def end_state(cluster: Cluster, outcome: Outcome) -> State:
-    """Return the state in which the outcome's moves end."""
+    """Return the state in which the outcome's moves end; the caller may change it."""
+    if kept := _kept_end_state(cluster).pop((id(outcome.moves), id(outcome.allocations)), None):
+        return kept[0]
     state = State.initial(cluster)
     apply_moves(cluster, state, outcome.moves, outcome.allocations)
     return state
+
+
+def keep_end_state(cluster: Cluster, outcome: Outcome, state: State) -> None:
+    """Hand over the state in which some moves have ended, for the first call of `end_state` on them."""
+    (kept := _kept_end_state(cluster)).clear()
+    if not state.nominated:
+        kept[id(outcome.moves), id(outcome.allocations)] = state, outcome  # the outcome keeps the ids valid
+
+
+@cached(Dependency.STRUCTURE | Dependency.SNAPSHOT)
+def _kept_end_state(cluster: Cluster) -> dict[tuple[int, int], tuple[State, Outcome]]:
+    return {}
 
 
 def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list[Charge]:

@@ -10,7 +10,7 @@ from ..framework.runs.greedy import run_to_quiescence
 from ..framework.state.state import State
 from ..outcomes.apply import new_allocations
 from ..outcomes.default_limits import NO_HARM, harm_of, set_greedy_harm
-from ..outcomes.objective import ObjectiveVector, evaluate_outcome
+from ..outcomes.objective import ObjectiveVector, evaluate_outcome, keep_end_state
 from ..outcomes.outcome import Outcome
 from ..outcomes.replay import inadmissible
 from ..runtime.memory import bulk_allocation
@@ -74,4 +74,5 @@ def greedy_outcome(
         set_greedy_harm(cluster, harm_of(cluster, outcome.victims))
     valuation = evaluate_outcome(cluster, outcome, prefer, end=run.state)
     admissible = valuation.within_limits and not any(True for _ in inadmissible(cluster, outcome.moves))
+    keep_end_state(cluster, outcome, run.state)
     return replace(outcome, admissible=admissible), valuation
