@@ -23,7 +23,7 @@ from ..index.caches import Dependency, cached, recently_used
 from ..state.dirty_nodes import NEVER
 from ..state.free_capacity import POD_SLOTS, FreeCapacity
 from .importance import importance_of
-from .reprieve_order import depends_on_terminating, lowest_guard, protected, violating
+from .reprieve_order import depends_on_terminating, exempt, lowest_guard, protected, violating
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -177,20 +177,23 @@ class PotentialVictims:
 
     def _in_reprieve_order(self, state: State, pdb_tracker: PdbTracker, n: int) -> tuple[list[int], int, int]:
         """Return a node's evictable pods, how many of the first would violate a PDB, and its `guards`."""
+        cluster, allowed = state.cluster, pdb_tracker.allowed
         lower, guard = sorted(self._lower_priority_pods(n), key=self._rank_of), None
         counts: dict[int, int] = {}
-        may_violate = False
-        for budget in chain.from_iterable(
-            map(pdb_tracker.budgets_to_charge, lower if pdb_tracker.allowed else ())
+        for budget in chain.from_iterable(map(pdb_tracker.budgets_to_charge, lower if allowed else ())):
+            counts[budget] = counts.get(budget, 0) + 1
+        may_violate = False  # if not, no guard matters either
+        for budget, count in counts.items():
+            self._charges[budget][n] = count
+            may_violate |= count > allowed[budget]
+        if protected_pods := (
+            protected(cluster, state, lower, self._priority, pdb_tracker)
+            if may_violate
+            else exempt(cluster, state, lower)
         ):
-            count = self._charges[budget][n] = counts[budget] = counts.get(budget, 0) + 1
-            may_violate |= count > pdb_tracker.allowed[budget]
-        if protected_pods := protected(state.cluster, state, lower, self._priority, pdb_tracker):
             lower = [j for j in lower if j not in protected_pods]
-            guard = lowest_guard(state.cluster, protected_pods)
-        violating_pods = (
-            violating(state.cluster, state, lower, self._priority, pdb_tracker) if may_violate else ()
-        )
+            guard = lowest_guard(cluster, protected_pods)
+        violating_pods = violating(cluster, state, lower, self._priority, pdb_tracker) if may_violate else ()
         if violating_pods:
             lower.sort(key=lambda j: j not in violating_pods)
         return lower, len(violating_pods), NO_GUARD if guard is None else guard

@@ -43,20 +43,25 @@ def _guarded(cluster: Cluster, state: State, lower: Sequence[int], priority: int
     return [j for j in lower if priority < guards[j] and not terminating[j]]
 
 
+def exempt(cluster: Cluster, state: State, lower: Sequence[int]) -> set[int]:
+    """Return the pods that are exempt from eviction, or that only a queueing system may preempt."""
+    pods: set[int] = set()
+    if (never_evict := never_evict_mask(cluster)) is not None:
+        pods.update(j for j in lower if never_evict[j] and not state.terminating[j])
+    if pods_with_queue_class(cluster):
+        pods.update(j for j in lower if queue_class_of(cluster, j))
+    return pods
+
+
 def protected(
     cluster: Cluster, state: State, lower: Sequence[int], priority: int, pdb_tracker: PdbTracker
 ) -> frozenset[int]:
-    """Return the pods that must stay: guarded pods whose PDBs are exhausted, and pods exempt from eviction.
+    """Return the pods that must stay: guarded pods whose PDBs are exhausted, and `exempt` pods.
 
     From the least important up, a guarded pod may be evicted only while each of its budgets has allowance
-    left after the earlier potential victims. Pods that a queueing system may preempt are left to it.
+    left after the earlier potential victims.
     """
-    never_evict = never_evict_mask(cluster)
-    protected_pods: set[int] = set()
-    if never_evict is not None:
-        protected_pods.update(j for j in lower if never_evict[j] and not state.terminating[j])
-    if pods_with_queue_class(cluster):
-        protected_pods.update(j for j in lower if queue_class_of(cluster, j))
+    protected_pods = exempt(cluster, state, lower)
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
     terminating, allowed = state.terminating.data, pdb_tracker.allowed

@@ -436,7 +436,9 @@ class Framework:
             for plugin, data in cycle.active_filters:
                 if isinstance(plugin, NodeResourcesFit):
                     passed = plugin.fitting(data, plugin.free_capacity(state, i), passed)
-                elif run := self._with_nominees(FilterRun(plugin, data, self._none_rejected), state, i):
+                elif plugin.scope is not Scope.NODE and (
+                    run := self._with_nominees(FilterRun(plugin, data, self._none_rejected), state, i)
+                ):
                     passed = passed & (run.verdicts == 0)
         return passed
 

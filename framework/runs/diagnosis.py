@@ -20,7 +20,6 @@ from ..definitions.message import NO_NODES, fit_error
 from ..index.caches import Dependency, cached
 from ..plugins.scheduling_gates import gates_message
 from ..rules.groups import Group
-from ..workload.reasons import Reason, reasons_of_group
 from ..workload.units import group_in_cycle
 from .shortage_messages import shortage_message
 
@@ -31,6 +30,7 @@ if TYPE_CHECKING:
     from ..cycle.runtime import Framework
     from ..index.cluster import Cluster
     from ..state.state import State
+    from ..workload.reasons import Reason
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +99,8 @@ def _group_reasons(cluster: Cluster, state: State, group: Group) -> dict[int, Re
     latest = _latest_group_reasons(cluster)
     version, reasons = latest.get(group.index, (None, {}))
     if version != _version_of(state):
+        from ..workload.reasons import reasons_of_group
+
         reasons = reasons_of_group(cluster, state, group, _pdbs_after_evictions(cluster, state))
         latest[group.index] = _version_of(state), reasons
     return reasons

@@ -74,9 +74,9 @@ _SCOPES_OF_UNLISTED: Final = {
 
 def names_on(item: KubeObject | PodTemplateSpec) -> list[str]:
     """Return the unmodelled keys and fields of an object."""
-    labels, annotations = item.metadata.labels, item.metadata.annotations
-    names = unmodelled_keys(labels) if labels else []
-    if annotations:
+    metadata = item.metadata
+    names = unmodelled_keys(labels) if (labels := metadata.labels) else []
+    if annotations := metadata.annotations:
         names += *unmodelled_keys(annotations), *annotations.get(UNMODELLED, "").split()
     return names
 
