@@ -39,6 +39,8 @@ NO_GUARD: Final = 2**62
 _MAX_PRIORITIES: Final = 8
 """The number of priorities cached; the least recently used are dropped first."""
 
+_NO_PODS: Final[frozenset[int]] = frozenset()
+
 _FEW_NODES: Final = 64
 """Up to this many nodes are summed individually."""
 
@@ -179,21 +181,24 @@ class PotentialVictims:
         """Return a node's evictable pods, how many of the first would violate a PDB, and its `guards`."""
         cluster, allowed = state.cluster, pdb_tracker.allowed
         lower, guard = sorted(self._lower_priority_pods(n), key=self._rank_of), None
+        charges = list(map(pdb_tracker.budgets_to_charge, lower)) if allowed else []
         counts: dict[int, int] = {}
-        for budget in chain.from_iterable(map(pdb_tracker.budgets_to_charge, lower if allowed else ())):
+        for budget in chain.from_iterable(charges):
             counts[budget] = counts.get(budget, 0) + 1
-        may_violate = False  # if not, no guard matters either
+        exceeded = set()
         for budget, count in counts.items():
             self._charges[budget][n] = count
-            may_violate |= count > allowed[budget]
-        if protected_pods := (
-            protected(cluster, state, lower, self._priority, pdb_tracker)
-            if may_violate
-            else exempt(cluster, state, lower)
-        ):
+            if count > allowed[budget]:
+                exceeded.add(budget)
+        protected_pods, violating_pods = exempt(cluster, state, lower), _NO_PODS
+        if exceeded:  # only the pods of these PDBs can violate one, or be protected by a guard
+            at_risk = [j for j, own in zip(lower, charges, strict=True) if not exceeded.isdisjoint(own)]
+            protected_pods |= protected(cluster, state, at_risk, self._priority, pdb_tracker)
+            if at_risk := [j for j in at_risk if j not in protected_pods]:
+                violating_pods = violating(cluster, state, at_risk, self._priority, pdb_tracker)
+        if protected_pods:
             lower = [j for j in lower if j not in protected_pods]
             guard = lowest_guard(cluster, protected_pods)
-        violating_pods = violating(cluster, state, lower, self._priority, pdb_tracker) if may_violate else ()
         if violating_pods:
             lower.sort(key=lambda j: j not in violating_pods)
         return lower, len(violating_pods), NO_GUARD if guard is None else guard

@@ -8,7 +8,7 @@ from collections.abc import Hashable
 from typing import TYPE_CHECKING
 
 from .assumed import AssumedBindings
-from .attachments import Attached, attachments_of
+from .attachments import Attached, Attachments, attachments_of
 from .binding import Bindings, binder_of
 from .claims import claims_of
 from .pod_volumes import uses_of
@@ -74,8 +74,8 @@ class VolumeState:
             self.users[key] = self.users.get(key, 0) + 1
         if uses.disks:
             self.disks[i] = n
-        for volume in attachments_of(self._cluster).limited_volumes(i):
-            self._attach(volume, n)
+        for volume in (attachments := attachments_of(self._cluster)).limited_volumes(i):
+            self._attach(attachments, volume, n)
 
     def remove(self, i: int, n: int) -> None:
         """Remove pod i from node n. Claims that were bound when it was placed stay bound."""
@@ -87,8 +87,8 @@ class VolumeState:
             self.users[key] -= 1
         if uses.disks:
             del self.disks[i]
-        for volume in attachments_of(self._cluster).limited_volumes(i):
-            self._detach(volume, n)
+        for volume in (attachments := attachments_of(self._cluster)).limited_volumes(i):
+            self._detach(attachments, volume, n)
 
     def take_back(self, i: int, n: int) -> None:
         """Undo the placement of pod i on node n, including its bindings."""
@@ -176,8 +176,7 @@ class VolumeState:
             self.attached[identity] = dict(self.attached.get(identity, ()))
         return self.attached[identity]
 
-    def _attach(self, volume: Attached, n: int) -> None:
-        attachments = attachments_of(self._cluster)
+    def _attach(self, attachments: Attachments, volume: Attached, n: int) -> None:
         if not attachments.counts_on(volume.plugin, n):
             return
         nodes = self._own_users(volume)
@@ -185,8 +184,7 @@ class VolumeState:
         if nodes[n] == 1 and not attachments.has_attachment_on(volume, n):
             self.counts[volume.driver][n] += 1
 
-    def _detach(self, volume: Attached, n: int) -> None:
-        attachments = attachments_of(self._cluster)
+    def _detach(self, attachments: Attachments, volume: Attached, n: int) -> None:
         if not attachments.counts_on(volume.plugin, n):
             return
         nodes = self._own_users(volume)

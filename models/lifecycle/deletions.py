@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Container, Iterable
+from functools import partial
+from itertools import chain
 from typing import NamedTuple
 
 from ..kubernetes import controllers
@@ -16,7 +18,7 @@ from ..kubernetes.pod import Pod
 from ..kubernetes.workload_units import workload_units
 from ..snapshot import Snapshot
 from . import jobs
-from .owners import Owners, is_built_in, owner_key, with_spec, with_status
+from .owners import Owners, is_built_in, once_per_workload, owner_key, with_spec, with_status
 from .restarts import restart_scope, restarts_among
 
 
@@ -174,7 +176,15 @@ def deleted_with_victims(snapshot: Snapshot, victims: Collection[str]) -> list[s
     if not victims:
         return []
     deleted = snapshot.pods_named(victims)
+    owners = Owners(snapshot)
+    # Without a scope of its own, a victim takes others with it only as their leader.
+    if not any(map(once_per_workload(partial(restart_scope, owners)), deleted)) and not any(
+        owner.kind == "Pod"
+        for item in chain(owners.workloads.values(), snapshot.pods)
+        for owner in item.metadata.owner_references
+    ):
+        return []
     namespaces = {pod.metadata.namespace for pod in deleted}
     pods = (pod for pod in snapshot.pods if pod.metadata.namespace in namespaces)
-    effects = Deletions(Owners(snapshot), snapshot.custom_resources, pods).record(deleted, preemption=True)
+    effects = Deletions(owners, snapshot.custom_resources, pods).record(deleted, preemption=True)
     return sorted((effects.restarted | effects.ended).difference(victims))
