@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 _BYTE: Final = 256
 """The number of values that a verdict can have."""
 
-NO_NODES: Final[Ints] = np.zeros(0, dtype=np.int64)
+_NO_INDICES: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 REASON_OUTSIDE: Final = "node(s) didn't satisfy plugin(s) [NodeAffinity]"
 STATUS_OUTSIDE: Final = Status(Code.UNRESOLVABLE, names.NODE_AFFINITY, (REASON_OUTSIDE,))
@@ -171,7 +171,7 @@ class FilterResult:
     @cached_property
     def feasible(self) -> Ints:
         """The nodes that passed, in input order."""
-        return self.passed.nonzero()[0] if self._n_passed else NO_NODES
+        return self.passed.nonzero()[0] if self._n_passed else _NO_INDICES
 
     def rejected(self, within: Bools | None = None) -> list[int]:
         """Return the rejected nodes in input order, restricted to the mask `within` if it is given."""
