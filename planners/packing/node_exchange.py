@@ -130,13 +130,17 @@ class NodeExchange(ABC):
         """
 
     def exchange_nodes(self, lower_bound: tuple[int, int], deadline: Deadline) -> bool:
-        """Try exchanges until `node_costs` reach `lower_bound`; return False if none is left."""
+        """Try exchanges until `node_costs` reach `lower_bound`; return False if none is left.
+
+        While the tie cost is within its bound, only exchanges that lower the price are tried.
+        """
         proposals = None
         while not deadline.expired and self.node_costs > lower_bound:
             proposals = proposals or _Proposals(self, self.layout())
             layout = proposals.layout
-            (price, _), (min_price, _) = self.node_costs, lower_bound
-            exchange = self._next_exchange(proposals, max_saving=price - min_price)
+            (price, tie_cost), (min_price, min_tie_cost) = self.node_costs, lower_bound
+            savings = range(int(tie_cost <= min_tie_cost), price - min_price + 1)
+            exchange = self._next_exchange(proposals, savings)
             if exchange is None:
                 return False
             key = _failure_key(layout, exchange)
@@ -155,10 +159,10 @@ class NodeExchange(ABC):
         self._successes.clear()
         self._batch_size = 0
 
-    def _next_exchange(self, proposals: _Proposals, max_saving: int) -> Exchange | None:
+    def _next_exchange(self, proposals: _Proposals, savings: range) -> Exchange | None:
         """Return a large exchange that is likely to succeed, or else a random one that has seldom failed.
 
-        `max_saving` is the distance of the price from its lower bound. At 0, only the tie cost can fall.
+        `savings` has the useful reductions of the price. A saving of 0 must lower the tie cost.
         """
         layout = proposals.layout
 
@@ -166,12 +170,12 @@ class NodeExchange(ABC):
             return self._failures[_failure_key(layout, exchange)]
 
         for exchange in (proposals.downsizing, proposals.closing_emptiest(self._batch_size)):
-            if max_saving and exchange and not failures(exchange) and self.permits(layout, exchange):
+            if savings.stop > 1 and exchange and not failures(exchange) and self.permits(layout, exchange):
                 return exchange
         self._batch_size = max(self._batch_size, 1)
         candidates: list[Exchange] = []
         for _ in range(_DRAWS if layout.closable.any() else 0):
-            exchange = proposals.draw(max_saving)
+            exchange = proposals.draw(savings)
             if exchange and failures(exchange) < _MAX_FAILURES and self.permits(layout, exchange):
                 candidates.append(exchange)
                 if len(candidates) == _CANDIDATES or not failures(exchange):
@@ -269,13 +273,13 @@ class _Proposals:
         is_spare = (np.cumsum(self._capacity[positions], axis=0) <= self._free.sum(axis=0)).all(axis=1)
         return Exchange(positions[is_spare].tolist(), []) if is_spare.sum() > 1 else None
 
-    def draw(self, max_saving: int) -> Exchange | None:
-        """Draw an exchange that lowers the price by at most `max_saving`; None if this draw finds none.
+    def draw(self, savings: range) -> Exchange | None:
+        """Draw an exchange that lowers the price by one of `savings`; None if this draw finds none.
 
         It draws a first node to close, and involves only nodes that could take over from that one.
         """
         charge(2 * MOVE)  # count this draw against the work limit
-        random, nodes = self._random, self.layout.nodes
+        random, nodes, max_saving = self._random, self.layout.nodes, savings.stop - 1
         power = 1 if max_saving else _GREEDINESS[random.integers(len(_GREEDINESS))]
         # Sorting by exponential / weight**power draws the nodes one by one, with chances proportional to
         # weight**power. These keys are the `power`-th roots of those, so they sort the same way.
@@ -288,7 +292,7 @@ class _Proposals:
         if len(positions) > _SMALL_EXCHANGE and len(offers) and random.random() < _REPLACING_MANY:
             return self._replace_many(positions, int(random.choice(offers)), slack, max_saving)
         closing = positions[: random.integers(1, _SMALL_EXCHANGE + 1)]
-        return self._replace_few(closing, offers, slack, max_saving)
+        return self._replace_few(closing, offers, slack, savings)
 
     def _nearby_nodes(self, position: int) -> Bools:
         """Return the problem's nodes that could take over from the node in use at `position`.
@@ -305,7 +309,7 @@ class _Proposals:
         nearby[node] = True  # a running pod may be on a node that it could not enter now
         return nearby
 
-    def _replace_few(self, closing: Ints, offers: Ints, slack: Floats, max_saving: int) -> Exchange | None:
+    def _replace_few(self, closing: Ints, offers: Ints, slack: Floats, savings: range) -> Exchange | None:
         """Close some nodes, and open random `offers` one by one until the exchange is valid.
 
         It is valid if it saves price, or else tie cost, and leaves enough capacity in total. A valid exchange
@@ -322,7 +326,7 @@ class _Proposals:
         slack = slack - self._capacity[closing].sum(axis=0)
         for _ in range(_SMALL_EXCHANGE + 1):
             is_improvement = (price_saving, tie_saving) > (0, 0)
-            is_valid = is_improvement and price_saving <= max_saving and (slack >= 0).all()
+            is_valid = is_improvement and price_saving in savings and (slack >= 0).all()
             if is_valid and random.random() < (_STOP_AFTER_OPENING if opening else _STOP_WITHOUT_OPENING):
                 return Exchange(closing.tolist(), opening)
             offers = offers[prices[offers] <= price_saving]

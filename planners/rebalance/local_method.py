@@ -77,13 +77,16 @@ class LocalMoves(Method):
         self._costs_above_moves: tuple[int, ...] | None = None
         self._offered_costs: tuple[int, ...] = ()  # of the last placement for which a plan was built
 
-    def applies(self, tier: int) -> bool:
-        """Whether local search supports the goal and the tier, and there is time to build a plan."""
-        state, problem = self.state, self.state.problem
+    def supports(self, tier: int) -> bool:
+        """Whether local search can work on the problem and the tier."""
+        problem = self.state.problem
         assert problem.mobility is not None
-        is_supported = problem.mobility.goal in PACKING_GOALS and is_modelled(state.names[tier])
-        has_time = state.deadline.remaining > self._planning_reserve
-        return is_supported and has_time and bool(self._n_pods) and problem.fits_in_64_bits
+        is_supported = problem.mobility.goal in PACKING_GOALS and is_modelled(self.state.names[tier])
+        return is_supported and bool(self._n_pods) and problem.fits_in_64_bits
+
+    def applies(self, tier: int) -> bool:
+        """Whether local search supports the tier, and there is time to build a plan."""
+        return self.supports(tier) and self.state.deadline.remaining > self._planning_reserve
 
     @property
     def _planning_reserve(self) -> float:

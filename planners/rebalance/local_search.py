@@ -1,52 +1,31 @@
 """The steps of rebalancing's local search: admit pending pods, free nodes, and cancel moves.
 
-They work on a `Placement`, and `local_method` chooses among them. In the cluster, each movable pod has a
-second, pending pod as its *replacement*. In the placement's arrays, the two share one *position*.
-
-A pod's *origin* is its node in the input, and a pod without a node (`OUT`) is *absent*. Its *rank* is 0 if it
-is running, and 1, 2, ... for the priorities of pending pods, highest first. A *cohort* is a set of pods whose
-moves depend on each other, such as a gang.
+`local_method` chooses among them. `reinsertion` has what they share, and defines the terms.
 
 A node is *in use* if it may hold pods, and then costs its price. To *close* a node is to free it, and to
-*open* it is to put it back in use. The base class `NodeExchange` proposes nodes to close and open.
-
-The *kernel* is the compiled search behind `Placement`. It inserts a pod by overloading a node, and *repairs*
-the overload by relocating other pods. A repair gives up after a number of tries without a gain, its
-*patience*. A step's *effort* is a number from 0 up. Each unit doubles the patience, and the extra moves that
-a repair may spend (`_escalation`).
+*open* it is to put it back in use. `NodeExchange` proposes nodes to close and open.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
-from contextlib import contextmanager
+from itertools import takewhile
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from ...models import tiers
 from ...outcomes.packing import tightest_node
-from ...solver.arrays.capacities import capacities_of
 from ...solver.arrays.model import OUT
-from ..packing.node_exchange import Exchange, Layout, NodeExchange
-from ..packing.priced_model import base_model
-from .node_choice import eviction_limits
-from .placement import Placement
+from ..packing.node_exchange import Exchange, Layout
+from .reinsertion import PATIENCE, Checkpoint, Insertion, Reinsertion, escalation
 from .starts import try_moving
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
-    from ...encoders.mobility import Mobility
-    from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Bools, Ints
     from ...runtime.deadline import Deadline
-    from ...solver.kernel.compiler import Kernel
-    from .relaxation import MoveRelaxation
 
-# Repair steps without a gain after which an insertion fails, at effort 0. Each unit of effort doubles them.
-_PATIENCE: Final = 64
-_MAX_EFFORT: Final = 8
 # The effort of the first placement.
 _FIRST_EFFORT: Final = 4
 # The share of the time for the first placement in which it retries the nodes that `_close_most` has reopened.
@@ -55,26 +34,11 @@ _RETRY_SHARE: Final = 0.1
 _MAX_STARTS: Final = 4
 # The patience of the repair after a pod returns to its node, at effort 0.
 _RETURN_PATIENCE: Final = 256
+# After `_repack`, pods first return with this patience, until a pass saves only this share of their moves.
+_EASY_RETURN_PATIENCE: Final = 16
+_MIN_EASY_SHARE: Final = 0.05
 # The chance that returning one pod restores its whole origin: all its pods return, and all others leave.
 _WHOLE_NODE_SHARE: Final = 0.2
-
-
-class _Checkpoint(NamedTuple):
-    """A copy of the placement before a step.
-
-    `breaches` counts the broken constraints between pods.
-    """
-
-    nodes: Ints
-    in_use: Bools
-    costs: tuple[int, ...]
-    n_absent_by_rank: tuple[int, ...]
-    breaches: int
-    n_outages: int
-
-    @property
-    def n_moves(self) -> int:
-        return self.costs[-1]  # the moves are the last tier
 
 
 class _Start(NamedTuple):
@@ -88,18 +52,11 @@ class _Start(NamedTuple):
         return int((self.targets != OUT).sum())
 
 
-class _Insertion(NamedTuple):
-    """The settings of one try to insert pods: its patience, and how many further pods it may move."""
-
-    patience: int
-    extra_moves: int
-
-
 # `_close_most` tries every pod with these settings, the last two for shares of its remaining time.
-_QUICK: Final = _Insertion(1, extra_moves=0)
-_PATIENT: Final = _Insertion(_PATIENCE // 8, extra_moves=0)
+_QUICK: Final = Insertion(1, extra_moves=0)
+_PATIENT: Final = Insertion(PATIENCE // 8, extra_moves=0)
 _PATIENT_SHARE: Final = 0.6
-_MAKING_WAY: Final = _Insertion(_PATIENCE, extra_moves=2)
+_MAKING_WAY: Final = Insertion(PATIENCE, extra_moves=2)
 _MAKING_WAY_SHARE: Final = 0.7
 # It then reopens a node for so many leftover pods, mostly their own, until that fails many times in a row.
 _PODS_PER_REOPENING: Final = 64
@@ -109,107 +66,12 @@ _REOPENING_SHARE: Final = 0.2  # of the remaining time, for the patient try afte
 _CLOSING_GRACE: Final = 2.0  # seconds after its deadline in which it still places pods
 
 
-class _EvictionLimits:
-    """The retry limits of Jobs and the quotas, of which moving a pod uses some amount."""
-
-    def __init__(self, mobility: Mobility, position_of: Mapping[int, int]) -> None:
-        maxima, limit_indices, positions, amounts = [], [], [], []
-        for index, (amount_by_pod, maximum) in enumerate(eviction_limits(mobility)):
-            maxima.append(maximum)
-            for pod, amount in amount_by_pod.items():
-                limit_indices.append(index)
-                positions.append(position_of[pod])
-                amounts.append(amount)
-        self._maxima = np.array(maxima)
-        # These three have an entry for each pair of a limit and a pod that it covers.
-        self._limit_indices = np.array(limit_indices, dtype=np.int64)
-        self._positions = np.array(positions, dtype=np.int64)
-        self._amounts = np.array(amounts, dtype=np.int64)
-
-    def allow(self, moved: Bools) -> bool:
-        """Whether the pods at some positions may all move."""
-        used = np.zeros(len(self._maxima), dtype=np.int64)
-        np.add.at(used, self._limit_indices, np.where(moved[self._positions], self._amounts, 0))
-        return bool((used <= self._maxima).all())
-
-
-class MoveLocalSearch(NodeExchange):
-    """A placement, and the steps that improve it. A step that fails leaves it unchanged.
+class MoveLocalSearch(Reinsertion):
+    """The steps that improve a placement. A step that fails leaves it unchanged.
 
     The kernel does not know the rules of gangs, shared volumes and some devices. Running pods with such rules
     move only in `start`, through the filters, together with their cohort.
-
-    Attributes
-    ----------
-    names : sequence of str
-        The tiers of `costs`.
     """
-
-    def __init__(self, problem: Problem, relaxation: MoveRelaxation, kernel: Kernel, seed: int) -> None:
-        assert problem.mobility is not None
-        self._problem = problem
-        self._mobility = problem.mobility
-        self._relaxation = relaxation
-        self.names = relaxation.choice.tier_names
-        self._never_freed = relaxation.choice.always_in_use  # the nodes that cannot be freed
-        prices = relaxation.choice.prices
-        if tiers.PRICE not in self.names:
-            prices = np.ones_like(prices)
-        super().__init__(base_model(problem), prices, seed)
-        placement = Placement(problem, kernel, seed)
-        self.placement = placement
-        # By node; the kernel's own array, so it is changed in place.
-        self._in_use = placement.may_receive_pods
-        # The position of each running pod in the placement's arrays.
-        self.position = {
-            pod: placement.position[replacement]
-            for pod, replacement in self._mobility.replacement_by_pod.items()
-        }
-        self._only_replicas = np.array(
-            sorted(self.position[i] for i in self._mobility.only_replicas), dtype=np.int64
-        )
-        self._outage_weight = len(placement.pods) + 1  # more than all moves
-        self._cohorts = self._find_cohorts()
-        placement.kernel_may_move[[self.position[pod] for cohort in self._cohorts for pod in cohort]] = False
-        self._eviction_limits = _EvictionLimits(self._mobility, self.position)
-        self._n_efforts_drawn = 0
-
-    def _find_cohorts(self) -> list[list[int]]:
-        """Return the running pods that the kernel cannot move, by cohort, the largest first."""
-        placement, cohort_of = self.placement, self._mobility.rules.cohort
-        uncounted = capacities_of(self._problem).uncounted  # classes that the kernel's capacities omit
-        cohorts: dict[int, list[int]] = defaultdict(list)
-        for pod, replacement in self._mobility.replacement_by_pod.items():
-            if replacement in cohort_of or placement.pod_class[self.position[pod]] in uncounted:
-                cohorts[cohort_of.get(replacement, replacement)].append(pod)
-        return sorted(cohorts.values(), key=lambda pods: -sum(placement.size[self.position[i]] for i in pods))
-
-    @property
-    def costs(self) -> tuple[int, ...]:
-        """The value of each tier, negated if it is maximised."""
-        placement = self.placement
-        n_in_use = int(self._in_use.sum())
-        costs = {
-            tiers.PRICE: int(self.prices @ self._in_use),
-            tiers.FREE_NODES: n_in_use - len(self._in_use),
-            "pack": n_in_use,
-            tiers.OUTAGES: self.n_outages,
-            tiers.MOVES: placement.n_moves,
-        }
-        placed = np.bincount(placement.rank[placement.node != OUT], minlength=len(placement.n_absent_by_rank))
-        # `placed` is by rank. Rank 0, the running pods, has no tier.
-        costs.update(zip(placement.scheduled_tiers, (-placed[1:]).tolist(), strict=True))
-        return tuple(costs.get(name, 0) for name in self.names)
-
-    @property
-    def n_outages(self) -> int:
-        """The number of only replicas that have left their node."""
-        placement, pods = self.placement, self._only_replicas
-        return int(np.count_nonzero(placement.node[pods] != placement.origin[pods])) if len(pods) else 0
-
-    def disruption(self, n_outages: int, n_moves: int) -> int:
-        """Combine outages and moves into one number, in which an outage outweighs all moves."""
-        return self._outage_weight * n_outages + n_moves
 
     # -- starting points --
 
@@ -301,13 +163,7 @@ class MoveLocalSearch(NodeExchange):
                 self._in_use[opened] = np.isin(opened, placement.node)
         return self._keep_or_restore(before)
 
-    def _displaced_pods(self, rank: int, before: _Checkpoint) -> Ints:
-        """Return the absent pods of a rank that had a node `before`, the largest first."""
-        pods = self._absent_pods(rank)
-        pods = pods[before.nodes[pods] != OUT]
-        return np.asarray(pods[np.argsort(-self.placement.size[pods], kind="stable")])
-
-    def _sweep(self, rank: int, before: _Checkpoint, insertion: _Insertion, deadline: Deadline) -> bool:
+    def _sweep(self, rank: int, before: Checkpoint, insertion: Insertion, deadline: Deadline) -> bool:
         """Try once to insert each displaced pod of a rank; return whether any entered."""
         placement, max_absent = self.placement, before.n_absent_by_rank[rank]
         pods, n_absent = self._displaced_pods(rank, before), placement.n_absent_by_rank[rank]
@@ -354,7 +210,7 @@ class MoveLocalSearch(NodeExchange):
             if len(pods := self._absent_pods(rank)):
                 before, pods = self._checkpoint(), pods[np.argsort(placement.size[pods], kind="stable")]
                 placement.insert_each(
-                    pods, max_absent=0, patience=_PATIENCE // 8, extra_moves=0, deadline=deadline
+                    pods, max_absent=0, patience=PATIENCE // 8, extra_moves=0, deadline=deadline
                 )
                 self._keep_or_restore(before)
 
@@ -364,7 +220,7 @@ class MoveLocalSearch(NodeExchange):
         if effort is None:
             effort = self._next_effort()
         for rank in range(1, len(placement.n_absent_by_rank)):
-            for insertion in _escalation(effort):
+            for insertion in escalation(effort):
                 absent = self._absent_pods(rank)
                 failed: set[int] = set()  # classes of equivalent pods, which are not tried again
                 # Random factors on the sizes vary the order from one call to the next.
@@ -382,7 +238,7 @@ class MoveLocalSearch(NodeExchange):
         """Whether a pod that the kernel may place is absent."""
         return bool(((self.placement.node == OUT) & self.placement.kernel_may_move).any())
 
-    def _try_inserting(self, position: int, rank: int, insertion: _Insertion, deadline: Deadline) -> bool:
+    def _try_inserting(self, position: int, rank: int, insertion: Insertion, deadline: Deadline) -> bool:
         """Insert a pending pod; return whether fewer pods of its rank are absent afterwards."""
         placement = self.placement
         before = self._checkpoint()
@@ -475,7 +331,12 @@ class MoveLocalSearch(NodeExchange):
         nodes = np.where(np.isin(before.nodes, closing), OUT, before.nodes)
         returning = np.isin(placement.origin, opening) & placement.kernel_may_move
         placement.assign(np.where(returning, placement.origin, nodes))
-        self._reinsert(before, effort, deadline)
+        if self.prices @ self._in_use < self.prices @ before.in_use:
+            # Cheaper nodes are worth any number of moves, but returning the pods afterwards takes time.
+            self._reinsert(before, effort // 2, deadline)
+            self._repack(before, effort, deadline)
+        else:
+            self._reinsert(before, effort, deadline)
         return self._keep_or_restore(before)
 
     # -- moves --
@@ -486,9 +347,10 @@ class MoveLocalSearch(NodeExchange):
         Return the number of such pods outside cohorts, whether or not they returned.
         """
         placement = self.placement
-        effort = self._next_effort()
-        moved = np.flatnonzero(placement.moved & self._in_use[placement.origin] & placement.kernel_may_move)
-        pod_sets = [[position] for position in self.random.permutation(moved).tolist()]
+        while self._has_needless_moves and not deadline.expired:
+            self._has_needless_moves = self._return_easy_pods(deadline)
+        effort, moved = self._next_effort(), self._returnable_pods()
+        pod_sets = [[position] for position in moved]
         pod_sets += ([self.position[pod] for pod in cohort] for cohort in self._cohorts)
         for pods in pod_sets:
             if deadline.expired:
@@ -500,18 +362,27 @@ class MoveLocalSearch(NodeExchange):
                 self._try_returning(pods, effort, deadline)
         return len(moved)
 
-    @contextmanager
-    def _keeping_only_replicas(self, returning: list[int]) -> Iterator[None]:
-        """Keep the kernel from moving only replicas that are on their origin, or `returning` to it."""
-        placement, pods = self.placement, self._only_replicas
-        if len(pods):
-            is_at_home = (placement.node[pods] == placement.origin[pods]) | np.isin(pods, returning)
-            pods = pods[is_at_home & placement.kernel_may_move[pods]]
-        placement.kernel_may_move[pods] = False
-        try:
-            yield
-        finally:
-            placement.kernel_may_move[pods] = True
+    def _returnable_pods(self) -> list[int]:
+        """Return the moved pods outside cohorts whose origin is in use, in random order."""
+        placement = self.placement
+        moved = np.flatnonzero(placement.moved & self._in_use[placement.origin] & placement.kernel_may_move)
+        return list(self.random.permutation(moved).tolist())
+
+    def _return_easy_pods(self, deadline: Deadline) -> bool:
+        """Return each moved pod for which a very short repair suffices; say whether another pass may pay."""
+        placement, n_moves, n_tried = self.placement, self.placement.n_moves, 0
+        for position in takewhile(lambda _: not deadline.expired, self._returnable_pods()):
+            before, n_tried = self._checkpoint(), n_tried + 1
+            nodes = before.nodes.copy()
+            nodes[position] = placement.origin[position]
+            placement.assign(nodes)
+            with self._keeping_only_replicas([position]):
+                is_repaired = placement.repair(_EASY_RETURN_PATIENCE, extra_moves=0)
+            if is_repaired:
+                self._keep_or_restore(before)
+            else:
+                placement.assign(before.nodes)
+        return n_moves - placement.n_moves > _MIN_EASY_SHARE * n_tried
 
     def _try_returning(self, positions: list[int], effort: int, deadline: Deadline) -> None:
         """Put some pods back on their origins, and repair the overload; keep that if it is no worse."""
@@ -539,85 +410,3 @@ class MoveLocalSearch(NodeExchange):
             self._keep_or_restore(before)
         else:
             placement.assign(before.nodes)
-
-    # -- steps --
-
-    def _next_effort(self) -> int:
-        """Return the next of 0, 1, 0, 2, 0, 1, 0, 3, ..., which gives each effort the same total time."""
-        self._n_efforts_drawn += 1
-        trailing_zeros = (self._n_efforts_drawn & -self._n_efforts_drawn).bit_length() - 1
-        return min(trailing_zeros, _MAX_EFFORT)
-
-    def _absent_pods(self, rank: int) -> Ints:
-        placement = self.placement
-        return np.flatnonzero((placement.node == OUT) & (placement.rank == rank) & placement.kernel_may_move)
-
-    def _reinsert(self, before: _Checkpoint, effort: int, deadline: Deadline) -> None:
-        """Insert absent pods, the large ones first, until as many of each rank are placed as `before`.
-
-        The placement may end with more moves than `before` only with cheaper nodes or fewer outages.
-        """
-        placement = self.placement
-        is_cheaper = self.prices @ self._in_use < self.prices @ before.in_use
-        max_moves = (
-            self._mobility.max_moves if is_cheaper or self.n_outages < before.n_outages else before.n_moves
-        )
-        insertions = list(_escalation(effort))
-        for rank, n_absent_before in enumerate(before.n_absent_by_rank):
-            n_failures = 0  # in a row; each leads to a more thorough insertion
-            while (n_absent := placement.n_absent_by_rank[rank]) > n_absent_before:
-                pods = self._absent_pods(rank)
-                spare_moves = max_moves - placement.n_moves
-                if n_failures == len(insertions) or spare_moves < 0 or not len(pods) or deadline.expired:
-                    return
-                # Pods that had a node before the step come first, and among those the largest.
-                pods = pods[np.lexsort((-placement.size[pods], before.nodes[pods] == OUT))]
-                patience, extra_moves = insertions[n_failures]
-                # With extra moves, stop after one pod: the next may fit without any.
-                max_absent = n_absent - 1 if extra_moves else n_absent_before
-                placement.insert(
-                    pods,
-                    max_absent=max_absent,
-                    patience=patience,
-                    extra_moves=min(extra_moves, spare_moves),
-                    deadline=deadline,
-                )
-                has_placed_a_pod = placement.n_absent_by_rank[rank] < n_absent
-                n_failures = 0 if has_placed_a_pod else n_failures + 1
-
-    def _checkpoint(self) -> _Checkpoint:
-        placement = self.placement
-        nodes, in_use = placement.node.copy(), self._in_use.copy()
-        return _Checkpoint(
-            nodes, in_use, self.costs, placement.n_absent_by_rank, placement.breaches, self.n_outages
-        )
-
-    def _keep_or_restore(self, before: _Checkpoint) -> bool:
-        """Keep the placement if it is valid and no worse than a checkpoint; otherwise restore that."""
-        placement = self.placement
-        # Rank 0 has the running pods, which must all have a node.
-        is_valid = not placement.n_absent_by_rank[0] and placement.breaches <= before.breaches
-        if is_valid and self.costs <= before.costs and self._within_limits(self._in_use, placement.moved):
-            return True
-        self._in_use[:] = before.in_use
-        placement.assign(before.nodes)
-        return False
-
-    def _within_limits(self, in_use: Bools, moved: Bools) -> bool:
-        """Whether the limits on moves, on the sizes of node groups, and of Jobs and quotas all hold."""
-        return (
-            int(moved.sum()) <= self._mobility.max_moves
-            and all(
-                (~in_use[list(nodes)]).sum() <= max_freed
-                for nodes, max_freed in self._mobility.max_emptied_by_group
-            )
-            and self._eviction_limits.allow(moved)
-        )
-
-
-def _escalation(effort: int) -> Iterator[_Insertion]:
-    """Yield ever more thorough insertions."""
-    yield _Insertion(_PATIENCE // 8, extra_moves=0)
-    yield _Insertion(_PATIENCE << effort, extra_moves=0)
-    for step in range(effort + 1):
-        yield _Insertion(_PATIENCE << step, extra_moves=2 << step)

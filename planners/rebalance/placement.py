@@ -36,7 +36,7 @@ from ...solver.arrays.costs import FORBIDDEN_TIER
 from ...solver.arrays.counters import Rule
 from ...solver.arrays.model import OUT
 from ...solver.kernel import search
-from ...solver.kernel.search_state import EXTRA_MOVES, NO_PRIORITY, STEPS
+from ...solver.kernel.search_state import EXTRA_MOVES, NO_PRIORITY, STEPS, TOTAL_OVERLOAD
 from ...solver.local.state import Items, build_state, copy_state, set_free_capacity, usable_nodes
 from ..packing.priced_model import base_model
 from .value import pending_by_priority
@@ -58,8 +58,10 @@ _INTERPRETED_PATIENCE: Final = 32
 _INTERPRETED_SLOWDOWN: Final = 100
 # The entry of the kernel's `cost` array that counts the absent pods of rank 0.
 _RUNNING_TIER: Final = 1
-# The steps between two readings of the clock in `insert_each`.
+# The steps between two readings of the clock in `insert_each` and `insert_together`.
 _STEPS_PER_CALL: Final = 2_000
+# A call of `insert_together` to the kernel gains if it brings the overload below this share of the least.
+_GAIN_RATIO: Final = 0.99
 
 
 class Placement:
@@ -208,6 +210,29 @@ class Placement:
         while len(pods) and state.cost[tier] > max_absent and not deadline.expired:
             pods = pods[self._run(search.INSERT, pods, tier=tier, patience=patience, limit=steps) :]
 
+    def insert_together(self, pods: Ints, *, patience: int, max_moves: int, deadline: Deadline) -> bool:
+        """Insert all of some absent pods, or change nothing; return whether they entered.
+
+        They overload nodes all at once, so no pod takes the free capacity that a later one needs. The repair
+        does not spare moves, but keeps the placement within `max_moves`.
+        """
+        state, nodes = self._state, self.node.copy()
+        moves_tier, patience = len(state.cost) - 1, self._capped(patience)
+        steps = min(patience, _STEPS_PER_CALL)
+        have_entered = self._run(search.OVERFILL, pods, tier=moves_tier) == len(pods)
+        min_overload, steps_without_gain = np.inf, 0
+        while have_entered and self.n_moves <= max_moves and steps_without_gain < patience:
+            extra_moves = max_moves - self.n_moves
+            if not self._run(search.RELIEVE, pods[:0], tier=moves_tier, patience=extra_moves, limit=steps):
+                return True
+            if deadline.expired:
+                break
+            overload = float(state.totals[TOTAL_OVERLOAD])
+            steps_without_gain = 0 if overload < _GAIN_RATIO * min_overload else steps_without_gain + steps
+            min_overload = min(min_overload, overload)
+        self.assign(nodes)
+        return False
+
     def repair(self, patience: int, extra_moves: int) -> bool:
         """Remove all overload as `insert` does, or change nothing; return whether that succeeded."""
         no_pods = self.node[:0]
@@ -228,6 +253,8 @@ class Placement:
 
             INSERT    limits the steps; returns how many of the pods were tried
             REPAIR    limits the extra moves; returns 1 on success
+            OVERFILL  is unused; returns how many of the pods entered
+            RELIEVE   limits the steps, and `patience` the extra moves; returns the overloaded nodes
             ASSIGN    uses neither
         """
         steps_before = int(self._state.scalars[STEPS])

@@ -97,19 +97,14 @@ class MoveSearch:
                 and state.names[tier] not in PREFERENCES
             )
 
-        bounds = AggregateBounds(state)
+        bounds, local = AggregateBounds(state), LocalMoves(state)
         cp_model_methods = (
             WholeModel(state),
-            Neighbourhoods(state),
+            # Building the model stops all threads, and seldom repays that if local search has the tier.
+            Neighbourhoods(state, lambda tier: state.is_large and local.supports(tier)),
             LinearRelaxation(state, has_aggregate_bound),
         )
-        methods = [
-            SkewRepair(state),
-            Levelling(state),
-            bounds,
-            LocalMoves(state),
-            *PricedMoves(state).methods(),
-        ]
+        methods = [SkewRepair(state), Levelling(state), bounds, local, *PricedMoves(state).methods()]
         audit = partial(Audit(state.problem.cluster, state.options).check_closed_tiers, state)
         try:
             threads = state.options.workers if state.is_large else 1  # CP-SAT uses the cores of a small round

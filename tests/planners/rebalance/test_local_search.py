@@ -20,6 +20,8 @@ from kubestow.planners.rebalance.round import MoveRequest, move_round
 from kubestow.planners.rebalance.search import MoveSearch
 from kubestow.runtime.deadline import NEVER, Deadline, use_clock
 from kubestow.runtime.work import metering
+from kubestow.solver.kernel import search as search_kernel
+from kubestow.solver.kernel.compiler import load_kernel
 from kubestow.solver.kernel.search import run_task
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.scheduler import schedule
@@ -134,6 +136,81 @@ def test_many_pods_are_packed_exactly_by_the_compiled_repair():
     assert run_local_search(snapshot, MoveRequest(goal="free-nodes"), work=2).value("freeNodes") == 40
 
 
+def shuffled_packing(seed, full_nodes=30, spare_nodes=3):
+    """Build a round whose pods fill `full_nodes` to 99.5 % in CPU and memory, but run on all nodes."""
+    rng, requests = random.Random(seed), []
+    for _ in range(full_nodes):
+        cpus, memories = (pairwise([0, *sorted(rng.sample(range(1, 995), 7)), 995]) for _ in range(2))
+        requests += [(b - a, d - c) for (a, b), (c, d) in zip(cpus, memories, strict=True)]
+    free, pods = [(1000, 1000)] * (full_nodes + spare_nodes), []
+    for k, (cpu, memory) in enumerate(sorted(requests, key=max, reverse=True)):
+        n = max(range(len(free)), key=lambda n: min(free[n][0] - cpu, free[n][1] - memory))
+        free[n] = free[n][0] - cpu, free[n][1] - memory
+        pods.append(pod(f"p{k}").owned().req(cpu=f"{cpu}m", memory=f"{memory}Mi").on(f"n{n}"))
+    assert min(map(min, free)) >= 0
+    return cluster(*(node(f"n{n}", cpu="1", memory="1000Mi") for n in range(len(free))), *pods)
+
+
+def new_search(snapshot, kernel=run_task, **request_options):
+    round_ = move_round(snapshot, MoveRequest(goal="free-nodes", **request_options))
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    return MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, kernel, seed=0)
+
+
+def compiled_search(snapshot, **request_options):
+    return new_search(snapshot, load_kernel(search_kernel, NEVER), **request_options)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(4))
+def test_nodes_are_freed_at_once_although_most_pods_must_move(seed):
+    local = compiled_search(shuffled_packing(seed))
+    assert local.switch_nodes({0: 0, 1: 0, 2: 0}, NEVER)
+    n_moves = local.placement.n_moves
+    local.try_returning_pods(NEVER)
+    assert local.costs[0] == -3
+    assert local.placement.n_moves < n_moves
+
+
+@pytest.mark.slow
+def test_repacking_beyond_the_move_limit_changes_nothing():
+    local = compiled_search(shuffled_packing(0), max_moves=30)
+    assert not local.switch_nodes({0: 0, 1: 0, 2: 0}, NEVER)
+    assert local.costs == (0, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("n_only_replicas, n_outages", [(1, 0), (4, 1)])
+def test_repacking_moves_an_only_replica_only_if_it_must(monkeypatch, n_only_replicas, n_outages):
+    """The pod of n2 fits once a pod of n0 or n1 has gone to the other, or two have swapped."""
+    hosts = [("n0", "2"), ("n1", "6"), ("n1", "2"), ("n0", "6")]
+    pods = [
+        pod(f"p{k}")
+        .owned(f"ReplicaSet/db{k}" if k < n_only_replicas else "ReplicaSet/web")
+        .req(cpu=cpu)
+        .on(host)
+        for k, (host, cpu) in enumerate(hosts)
+    ]
+    larger = pod("web-1").owned("ReplicaSet/web").req(cpu="4").on("n2")
+    idle = pod("web-2").owned("ReplicaSet/web").on("n0")
+    monkeypatch.setattr(MoveLocalSearch, "_reinsert", lambda *_: None)
+    local = compiled_search(cluster(*(node(f"n{n}", cpu="10") for n in range(3)), *pods, larger, idle))
+    assert local.switch_nodes({2: 0}, NEVER)
+    assert min(local.n_outages, 1) == n_outages
+
+
+def test_search_for_free_nodes_tries_no_exchange_that_only_saves_moves(monkeypatch):
+    local = new_search(loaded("1111", "6", "221", "5", "3", "11"))
+    assert local.switch_nodes({0: 0}, NEVER)  # any other node would need fewer moves
+    savings = set()
+    monkeypatch.setattr(local, "attempt", lambda _, e, *__: savings.add(len(e.closing) - len(e.opening)))
+    with metering():
+        local.exchange_nodes((4, 99), Deadline.after(0.02))
+        assert savings == {1}
+        local.exchange_nodes((4, 0), Deadline.after(0.02))
+        assert savings == {0, 1}
+
+
 def planted_gaps(full_nodes, large_pods):
     """Build a round in which the pending pods fit only if the running pods are packed exactly.
 
@@ -200,9 +277,7 @@ def test_plans_replay_and_respect_the_limit_and_the_bound(seed):
 
 
 def test_first_placement_reopens_only_the_nodes_that_leftover_pods_need():
-    round_ = move_round(loaded("6", "6", "6", "2", "2"), MoveRequest(goal="free-nodes"))
-    problem = build_problem(round_.cluster, mobility=round_.mobility)
-    local = MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, run_task, seed=0)
+    local = new_search(loaded("6", "6", "6", "2", "2"))
     # The third pod of 6 CPUs fits on neither of the first two nodes. That is mended even after the deadline.
     with metering():
         assert local._close_most([2, 3, 4], Deadline(0))  # noqa: SLF001
@@ -211,9 +286,7 @@ def test_first_placement_reopens_only_the_nodes_that_leftover_pods_need():
 
 def test_first_placement_keeps_its_gain_if_patient_tries_are_too_slow(monkeypatch):
     """Two pods fit on a node. The start closes all nodes but one, and a patient try takes all its time."""
-    round_ = move_round(loaded(*["4"] * 12), MoveRequest(goal="free-nodes"))
-    problem = build_problem(round_.cluster, mobility=round_.mobility)
-    local = MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, run_task, seed=0)
+    local = new_search(loaded(*["4"] * 12))
     now, insert_each = [0.0], local.placement.insert_each
 
     def slow_if_patient(pods, *, patience, deadline, **settings):
@@ -231,9 +304,7 @@ def test_first_placement_moves_a_pod_that_could_stay_out_of_a_needed_zone():
     nodes = node("a1", zone="a", cpu="2"), node("a2", zone="a", cpu="2"), node("b", zone="b", cpu="2")
     tied = pod("tied").owned().req(cpu="2").select({ZONE: "a"}).on("a2")
     snapshot = cluster(*nodes, pod("free").owned().req(cpu="2").on("a1"), tied)
-    round_ = move_round(snapshot, MoveRequest(goal="free-nodes"))
-    problem = build_problem(round_.cluster, mobility=round_.mobility)
-    local = MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, run_task, seed=0)
+    local = new_search(snapshot)
     assert local._close_most([1], NEVER)  # noqa: SLF001
     assert (local.placement.may_receive_pods.tolist(), local.placement.n_moves) == ([True, False, True], 2)
 
@@ -243,3 +314,14 @@ def test_pending_pods_that_fit_are_placed_without_a_step_for_each(monkeypatch):
     snapshot = loaded("6", "2", pending=[pod("new").req(cpu="1").times(12)])
     state = run_local_search(snapshot, MoveRequest(goal="admit"), work=1)
     assert state.value("scheduled[priority=0]") == 12
+
+
+@pytest.mark.slow
+def test_large_round_is_searched_locally_before_a_model_is_built():
+    round_ = move_round(shuffled_packing(0), MoveRequest(goal="free-nodes"))
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    with metering():
+        searcher = MoveSearch(problem, SolveOptions(time_limit=3, workers=1))
+        searcher.run()
+    assert searcher.state.is_large
+    assert (searcher.state.value("freeNodes"), searcher.state.has_model) == (3, False)
