@@ -54,9 +54,6 @@ class MoveState(PlannerState):
     `preference_seconds`. Its best such plan is `plan_with_preferences`.
     """
 
-    # A further free node often needs a long search, and undoes all work on the moves.
-    plans_in_steps = False
-
     indexing_seconds: float = 0.0
     preference_seconds: float = 0.0
     plan_with_preferences: Outcome | None = None

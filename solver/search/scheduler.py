@@ -308,16 +308,15 @@ class _Scheduler:
         return {tier: seconds - ending * sum(k > tier for k in tiers) for tier in self._open_tiers}
 
     def _delays(self, gaps: dict[int, int], now: float) -> dict[int, float]:
-        """See `Focus.delays` and `SearchState.plans_in_steps`."""
+        """See `Focus.delays`. A long limit is planned in steps, so that the plan is good at any time."""
         state = self._state
         running: dict[int, float] = defaultdict(float)
         for turn in self._running:
             running[turn.tier] += turn.is_stalling * (now - turn.start)
-        seconds = state.deadline.at - now
-        if state.plans_in_steps:
-            planned = _PLANNING_RATIO * (now - state.start) + _PLANNING_SWEEPS * state.sweep_seconds
-            seconds = min(seconds, planned)
-        return self._focus.delays(gaps, state.costs, self.threads * seconds, running)
+        planned = _PLANNING_RATIO * (now - state.start) + _PLANNING_SWEEPS * state.sweep_seconds
+        return self._focus.delays(
+            gaps, state.costs, self.threads * min(state.deadline.at - now, planned), running
+        )
 
     def _for_plans(self, bids: list[_Bid], until_due: dict[int, float]) -> list[_Bid]:
         """Return the bids that go before the others if the search puts plans first."""

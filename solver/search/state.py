@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from dataclasses import field
 from enum import Enum, auto
 from functools import cached_property
-from typing import TYPE_CHECKING, ClassVar, Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 import numpy as np
 
@@ -152,9 +152,6 @@ class SearchState:
     update_deadline : callable
         Moves `deadline`, if that depends on how long the baseline and the output will take.
     """
-
-    plans_in_steps: ClassVar[bool] = True
-    """Whether a long time limit is shared out in steps, so that the plan is good at any time."""
 
     problem: Problem
     options: SolveOptions

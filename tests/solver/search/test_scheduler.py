@@ -343,12 +343,3 @@ def test_progress_shows_only_the_highest_open_tier():
     search.run(Idle)
     assert {tier for _, _, tier, _ in search.turns} == {1, 2}
     assert {report.tier for report in reports} == {search.names[1]}
-
-
-def test_search_that_does_not_plan_in_steps_stays_longer_on_a_stalled_tier():
-    def first_turn_below(*, plans_in_steps):
-        search = FakeSearch(1, 500, 500)
-        search.plans_in_steps = plans_in_steps
-        return next(start for start, _, tier, seconds in search.run(Idle).turns if tier and seconds > 0.25)
-
-    assert first_turn_below(plans_in_steps=False) > first_turn_below(plans_in_steps=True)
