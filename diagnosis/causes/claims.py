@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from contextlib import suppress
 from functools import partial
-from itertools import islice
+from itertools import groupby, islice
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -147,7 +147,7 @@ def device_supplies(state: State, i: int, nodes: Bools) -> Iterator[Supply]:
         needed = np.maximum(total, 1) if wanted.all_devices else np.full_like(total, count)
         shares = list(_exhausted_shares(state, index, wanted, devices, (needed == 1) & (free == 0)))
         needed *= sum(share.needed for share in shares) == 0  # a share's amounts say more than a count
-        total_free = sum(_is_on(index, each, nodes) for each in unused)
+        total_free = len(_on_nodes(index, unused, nodes))
         yield Supply(
             wanted.device_class, needed, free, total, total_free, partial(_usage, state, index, devices)
         )
@@ -165,9 +165,14 @@ def _is_free(claims: ClaimState, wanted: Alternative, device: Device) -> bool:
 def _counts(index: DeviceIndex, devices: Sequence[Device]) -> Ints:
     """Return how many of some devices each node reaches."""
     counts = np.zeros(index.cluster.n_nodes, dtype=np.int64)
-    for device in devices:
-        counts[_nodes_of(index, device)] += 1
+    for run in _by_location(devices):
+        counts[_nodes_of(index, run[0])] += len(run)
     return counts
+
+
+def _by_location(devices: Sequence[Device]) -> Iterator[list[Device]]:
+    """Split devices into runs that the same nodes reach."""
+    return (list(run) for _, run in groupby(devices, key=lambda each: (id(each.slice), id(each.nodes))))
 
 
 def _exhausted_shares(
@@ -200,7 +205,7 @@ def _usage(
     """Return how many of some devices, or how much of their capacity, each pod holds on node n."""
     assert state.claims is not None
     here, held = np.arange(state.cluster.n_nodes) == n, Counter[int]()
-    ids = {device.id for device in devices if _is_on(index, device, here)}
+    ids = {device.id for device in _on_nodes(index, devices, here)}
     for key, allocation in state.claims.allocations.items():
         for result in (each for each in allocation.results if each.id in ids and not each.admin):
             amount = int(dict(result.consumed).get(capacity, 0)) if capacity else 1
@@ -215,7 +220,7 @@ def device_facts(state: State, i: int, nodes: Bools) -> tuple[Fact, ...]:
         return ()
     wanted = [each for request in _unallocated_requests(state, i) for each in request.alternatives]
     matching = _matching(index, wanted)
-    devices = [device for device in matching if _is_on(index, device, nodes)]
+    devices = _on_nodes(index, matching, nodes)
     drivers = {device.id.driver for device in matching}
     sources = (
         _idle_devices(index, claims, drivers, {device.content for device in matching}),
@@ -246,8 +251,9 @@ def _nodes_of(index: DeviceIndex, device: Device) -> list[int] | Bools:
     return nodes
 
 
-def _is_on(index: DeviceIndex, device: Device, nodes: Bools) -> bool:
-    return bool(nodes[_nodes_of(index, device)].any())
+def _on_nodes(index: DeviceIndex, devices: Sequence[Device], nodes: Bools) -> list[Device]:
+    """Return the devices that any of some nodes reaches."""
+    return [each for run in _by_location(devices) if nodes[_nodes_of(index, run[0])].any() for each in run]
 
 
 def _idle_devices(

@@ -62,6 +62,8 @@ class AllocationCache:
         self._verdicts: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         self._versions: Ints = np.full(n_nodes, NEVER, dtype=np.int64)
         self._results: list[AllocatorResult | None] = [None] * n_nodes
+        # By node, the version and result before those, since dry runs alternate between two states.
+        self._earlier: dict[int, tuple[int, AllocatorResult | None]] = {}
 
     @property
     def without_counter_leak(self) -> AllocationCache:
@@ -84,7 +86,11 @@ class AllocationCache:
         return self._refresh(claims, n, version) if result is None or self._versions[n] != version else result
 
     def _refresh(self, claims: ClaimState, n: int, version: int) -> AllocatorResult:
-        result = self._results[n] = self.run_allocator(claims, n)
+        earlier_version, result = self._earlier.get(n, (NEVER, None))
+        self._earlier[n] = self._versions.item(n), self._results[n]
+        if result is None or earlier_version != version:
+            result = self.run_allocator(claims, n)
+        self._results[n] = result
         self._verdicts[n] = result.verdict
         self._versions[n] = version
         return result

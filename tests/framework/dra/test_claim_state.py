@@ -211,6 +211,20 @@ def test_nodes_in_equal_states_share_one_search_and_get_their_own_devices(monkey
     assert len(searches) == 2
 
 
+def test_allocator_runs_once_for_each_of_two_alternating_states(monkeypatch):
+    from kubestow.framework.dra.allocation_cache import AllocationCache
+
+    r = Round(
+        pod_with_claims("p", "c"), pod_with_claims("q", "d"), claim("c"), claim("d", request("r", count=2))
+    )
+    framework, before = framework_for(r.cluster, r.pod("q")), r.state.copy()
+    r.place("p")
+    calls, original = [], AllocationCache.run_allocator
+    monkeypatch.setattr(AllocationCache, "run_allocator", lambda *args: calls.append(1) or original(*args))
+    verdicts = [framework.filter_node(state, r.pod("q"), 0).ok for state in (before, r.state) * 3]
+    assert (verdicts, len(calls)) == ([True, False] * 3, 2)
+
+
 def test_allocation_cache_distinguishes_states():
     """Two diverged states are queried alternately."""
     r = Round(
