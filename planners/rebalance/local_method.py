@@ -211,11 +211,16 @@ class LocalMoves(Method):
 
     @staticmethod
     def _lower_moves(search: MoveLocalSearch, lower_bound: int, deadline: Deadline) -> None:
-        """Alternate between returning moved pods to their nodes, and exchanging nodes of equal price."""
+        """Alternate between returning moved pods to their nodes, and exchanging nodes of equal price.
+
+        Only replicas return first, unless `lower_bound` has as many outages.
+        """
         can_gain = True
         while can_gain and search.node_costs[1] > lower_bound and not deadline.expired:
             start = monotonic()
-            had_pods_to_return = search.try_returning_pods(deadline) > 0
+            may_save_outage = lower_bound < search.disruption(search.n_outages, 0)
+            had_pods_to_return = may_save_outage and search.try_returning_only_replicas(deadline) > 0
+            had_pods_to_return = had_pods_to_return or search.try_returning_pods(deadline) > 0
             # Exchanges get as long as the returns took, or all remaining time if no pod can return.
             end = min(Deadline.after(monotonic() - start), deadline) if had_pods_to_return else deadline
             price, _ = search.node_costs

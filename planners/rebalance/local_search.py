@@ -331,12 +331,15 @@ class MoveLocalSearch(Reinsertion):
         nodes = np.where(np.isin(before.nodes, closing), OUT, before.nodes)
         returning = np.isin(placement.origin, opening) & placement.kernel_may_move
         placement.assign(np.where(returning, placement.origin, nodes))
-        if self.prices @ self._in_use < self.prices @ before.in_use:
-            # Cheaper nodes are worth any number of moves, but returning the pods afterwards takes time.
+        # Cheaper nodes or fewer outages are worth any number of moves, but undoing those takes time.
+        is_cheaper = self.prices @ self._in_use < self.prices @ before.in_use
+        may_repack = is_cheaper or self.n_outages < before.n_outages
+        with self._keeping_only_replicas([]):
+            self._reinsert(before, effort // 2 if may_repack else effort, deadline)
+            is_stuck = may_repack and not self._repack(before, effort, deadline)
+        if is_stuck and is_cheaper and len(self._only_replicas):
             self._reinsert(before, effort // 2, deadline)
             self._repack(before, effort, deadline)
-        else:
-            self._reinsert(before, effort, deadline)
         return self._keep_or_restore(before)
 
     # -- moves --
@@ -361,6 +364,36 @@ class MoveLocalSearch(Reinsertion):
             with self._keeping_only_replicas(pods):
                 self._try_returning(pods, effort, deadline)
         return len(moved)
+
+    def try_returning_only_replicas(self, deadline: Deadline) -> int:
+        """Try once to put each moved only replica back on its origin, however many other pods must move.
+
+        They return in batches, which grow while they succeed. Return their number, as `try_returning_pods`.
+        """
+        only_replicas = set(self._only_replicas.tolist())
+        waiting = [position for position in self._returnable_pods() if position in only_replicas]
+        n_replicas, batch_size = len(waiting), 1
+        while waiting and not deadline.expired:
+            batch, waiting = waiting[:batch_size], waiting[batch_size:]
+            has_returned = self._try_returning_together(batch, deadline)
+            batch_size = 2 * batch_size if has_returned else max(batch_size // 2, 1)
+        return n_replicas
+
+    def _try_returning_together(self, replicas: list[int], deadline: Deadline) -> bool:
+        """Put some only replicas back on their origins, and repack; keep that if it is no worse."""
+        placement, before = self.placement, self._checkpoint()
+        nodes, origins = before.nodes.copy(), placement.origin[replicas]
+        nodes[replicas] = origins
+        placement.assign(nodes)
+        if placement.breaches > before.breaches:  # a repair removes only overload, so the newcomers leave
+            is_newcomer = np.isin(nodes, origins) & (nodes != placement.origin) & placement.kernel_may_move
+            placement.assign(np.where(is_newcomer, OUT, nodes))
+        with self._keeping_only_replicas(replicas):
+            may_succeed = placement.breaches <= before.breaches
+            is_repacked = may_succeed and self._repack(before, self._next_effort(), deadline)
+        if not is_repacked:
+            placement.assign(before.nodes)
+        return is_repacked and self._keep_or_restore(before)
 
     def _returnable_pods(self) -> list[int]:
         """Return the moved pods outside cohorts whose origin is in use, in random order."""

@@ -36,7 +36,7 @@ from ...solver.arrays.costs import FORBIDDEN_TIER
 from ...solver.arrays.counters import Rule
 from ...solver.arrays.model import OUT
 from ...solver.kernel import search
-from ...solver.kernel.search_state import EXTRA_MOVES, NO_PRIORITY, STEPS, TOTAL_OVERLOAD
+from ...solver.kernel.search_state import EXTRA_MOVES, N_OVERLOADED, NO_PRIORITY, STEPS, TOTAL_OVERLOAD
 from ...solver.local.state import Items, build_state, copy_state, set_free_capacity, usable_nodes
 from ..packing.priced_model import base_model
 from .value import pending_by_priority
@@ -161,6 +161,11 @@ class Placement:
     def breaches(self) -> int:
         """By how much the placement breaks constraints between pods."""
         return int(self._state.cost[FORBIDDEN_TIER])
+
+    @property
+    def is_overloaded(self) -> bool:
+        """Whether the pods of some node exceed its capacity."""
+        return bool(self._state.scalars[N_OVERLOADED])
 
     def assign(self, nodes: Ints) -> None:
         """Give every pod a node, or `OUT`, without any check."""

@@ -17,7 +17,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import contextmanager
-from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -236,31 +235,30 @@ class Reinsertion(NodeExchange):
                 has_placed_a_pod = placement.n_absent_by_rank[rank] < n_absent
                 n_failures = 0 if has_placed_a_pod else n_failures + 1
 
-    def _repack(self, before: Checkpoint, effort: int, deadline: Deadline) -> None:
-        """Insert the pods that are missing since `before`, however many others must move for them.
+    def _repack(self, before: Checkpoint, effort: int, deadline: Deadline) -> bool:
+        """Insert the pods that are missing since `before`, and remove all overload, with any number of moves.
 
-        Only replicas leave their origin only if a try without that fails.
+        Return whether that succeeded; otherwise nothing changes.
         """
         placement = self.placement
         n_missing_by_rank = np.subtract(placement.n_absent_by_rank, before.n_absent_by_rank).tolist()
         missing = [
-            self._displaced_pods(rank, before)[-n:] for rank, n in enumerate(n_missing_by_rank) if n > 0
+            position
+            for rank, n_missing in enumerate(n_missing_by_rank)
+            if n_missing > 0
+            for position in self._displaced_pods(rank, before)[-n_missing:].tolist()
         ]
-        if not missing or deadline.expired:
-            return
-        insert = partial(
-            placement.insert_together,
-            np.concatenate(missing),
-            patience=min(_REPACKING_PATIENCE_PER_POD * len(placement.pods), _MAX_REPACKING_PATIENCE)
-            << effort,
+        if not (missing or placement.is_overloaded):
+            return True
+        patience = min(_REPACKING_PATIENCE_PER_POD * len(placement.pods), _MAX_REPACKING_PATIENCE) << effort
+        is_repacked = not deadline.expired and placement.insert_together(
+            np.array(missing, dtype=np.int64),
+            patience=patience,
             max_moves=self._mobility.max_moves,
             deadline=deadline,
         )
-        with self._keeping_only_replicas([]):
-            have_entered = insert()
-        if not have_entered and len(self._only_replicas) and not deadline.expired:
-            have_entered = insert()
-        self._has_needless_moves |= have_entered
+        self._has_needless_moves |= is_repacked
+        return is_repacked
 
     def _checkpoint(self) -> Checkpoint:
         placement = self.placement

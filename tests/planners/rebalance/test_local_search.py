@@ -1,9 +1,11 @@
 """Freeing nodes and admitting pods by local search alone."""
 
 import random
+from contextlib import nullcontext
 from itertools import pairwise
 from typing import NamedTuple
 
+import numpy as np
 import pytest
 from support.builders.core import cluster, node, pod
 from support.generators.moves import moves_round
@@ -136,7 +138,7 @@ def test_many_pods_are_packed_exactly_by_the_compiled_repair():
     assert run_local_search(snapshot, MoveRequest(goal="free-nodes"), work=2).value("freeNodes") == 40
 
 
-def shuffled_packing(seed, full_nodes=30, spare_nodes=3):
+def shuffled_packing(seed, full_nodes=30, spare_nodes=3, n_only_replicas=0):
     """Build a round whose pods fill `full_nodes` to 99.5 % in CPU and memory, but run on all nodes."""
     rng, requests = random.Random(seed), []
     for _ in range(full_nodes):
@@ -146,7 +148,8 @@ def shuffled_packing(seed, full_nodes=30, spare_nodes=3):
     for k, (cpu, memory) in enumerate(sorted(requests, key=max, reverse=True)):
         n = max(range(len(free)), key=lambda n: min(free[n][0] - cpu, free[n][1] - memory))
         free[n] = free[n][0] - cpu, free[n][1] - memory
-        pods.append(pod(f"p{k}").owned().req(cpu=f"{cpu}m", memory=f"{memory}Mi").on(f"n{n}"))
+        owner = f"ReplicaSet/db{k}" if k % 8 == 0 and k // 8 < n_only_replicas else "ReplicaSet/web"
+        pods.append(pod(f"p{k}").owned(owner).req(cpu=f"{cpu}m", memory=f"{memory}Mi").on(f"n{n}"))
     assert min(map(min, free)) >= 0
     return cluster(*(node(f"n{n}", cpu="1", memory="1000Mi") for n in range(len(free))), *pods)
 
@@ -170,6 +173,31 @@ def test_nodes_are_freed_at_once_although_most_pods_must_move(seed):
     local.try_returning_pods(NEVER)
     assert local.costs[0] == -3
     assert local.placement.n_moves < n_moves
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(4))
+def test_only_replicas_return_to_the_nodes_that_stay_in_use(monkeypatch, seed):
+    local = compiled_search(shuffled_packing(seed, n_only_replicas=20))
+    placement, replicas = local.placement, local._only_replicas  # noqa: SLF001
+    with monkeypatch.context() as patch:
+        patch.setattr(local, "_keeping_only_replicas", lambda _: nullcontext())
+        assert any(local.switch_nodes({0: 0, 1: 0, 2: 0}, NEVER) for _ in range(5))
+    n_on_freed_nodes = int((placement.origin[replicas] < 3).sum())
+    assert local.n_outages > n_on_freed_nodes
+    for _ in range(10):
+        local.try_returning_only_replicas(NEVER)
+    assert local.costs[:2] == (-3, n_on_freed_nodes)
+
+
+def test_only_replica_returns_although_a_conflicting_pod_has_taken_its_node():
+    db = pod("db").label(app="db").owned("ReplicaSet/db").req(cpu="1").on("n0")
+    web = pod("web").owned("ReplicaSet/web").req(cpu="1").anti("hostname", {"app": "db"})
+    local = new_search(cluster(node("n0"), node("n1"), db, web.named("a").on("n1"), web.named("b").on("n1")))
+    local.load(1 - local.placement.origin, np.ones(2, dtype=bool))
+    assert local.costs == (0, 1, 3)
+    assert local.try_returning_only_replicas(NEVER) == 1
+    assert local.costs == (0, 0, 0)
 
 
 @pytest.mark.slow
