@@ -189,12 +189,17 @@ def _pack_best_pattern(
 def _solve_with_cards(
     m: MasterArrays, node_type: int, n_items: int, profit_to_beat: float, work: int, needs_bound: bool
 ) -> tuple[float, float]:
-    """Like `_solve_knapsack`. That adds up the cards, which gives a bound and often a pattern that fits."""
+    """Like `_solve_knapsack`. That adds up the cards, which gives a bound and often a pattern that fits.
+
+    Searching card by card is far slower. Without `needs_bound`, it is left for when that pattern promises a
+    gain, but none remains once it is packed.
+    """
     max_profit, gap = _solve_knapsack(m, node_type, n_items, profit_to_beat, work, needs_bound)
     bound, known_profit = max_profit + gap if needs_bound else 1e300, profit_to_beat
     if max_profit > profit_to_beat:
         profit_to_beat = _pack_best_pattern(m, node_type, n_items, profit_to_beat, max_profit, work)
-    if profit_to_beat >= (max_profit + gap) * (1 - ROUNDING / 4):
+    is_enough = not needs_bound and (profit_to_beat > known_profit or max_profit <= known_profit)
+    if is_enough or profit_to_beat >= (max_profit + gap) * (1 - ROUNDING / 4):
         return profit_to_beat, 0.0
     count = _keep_candidates(m, n_items, linear_bound(m, n_items)[0] - profit_to_beat)
     sort_by_efficiency(m, count)
