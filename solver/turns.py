@@ -32,8 +32,10 @@ _HALVING_DOUBT: Final = 32
 _MIN_WORTH_BELOW: Final = 0.15
 _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
 # A tier's patience as a share of the time left: if it is worth as much as all tiers below, and at most.
-_PATIENCE_SHARE: Final = 0.24
+_PATIENCE_SHARE: Final = 0.2
 _MAX_PATIENCE_SHARE: Final = 0.6
+# Late gains come mostly in tiers that have gained often. A tier with fewer gains than this has less patience.
+_PROMISING_GAINS: Final = 3
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
 # factor.
@@ -127,7 +129,7 @@ class Focus:
     """Ranks the open tiers for the next turn.
 
     A tier's *stall* is the time of its turns since a cost down to it last changed. The chance of a gain falls
-    quickly with the stall, and depends little on anything else. A gain undoes much of the work on the tiers
+    quickly with the stall, and is higher after many gains. A gain undoes much of the work on the tiers
     below. So the tiers are searched from the top, each until its stall exceeds its *patience*, a share of the
     time left but at least `min_patience`. After that, the stalls grow together, faster in the tiers that
     are worth more.
@@ -167,7 +169,9 @@ class Focus:
         delays = {}
         for position, tier in enumerate(gaps):
             worth, worth_below = worths[position], sum(worths[position + 1 :])
-            patience = seconds * min(_PATIENCE_SHARE * worth / (worth_below or worth), _MAX_PATIENCE_SHARE)
+            promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
+            share = _PATIENCE_SHARE * promise * worth / (worth_below or worth)
+            patience = seconds * min(share, _MAX_PATIENCE_SHARE)
             stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)
             delays[tier] = 0.0 if stall < max(patience, self._min_patience) else stall / sqrt(worth)
         return delays

@@ -39,6 +39,8 @@ _SHORTEST_TURN: Final = 0.3
 _TRIAL_SWEEPS: Final = 3
 _LONG_SWEEPS: Final = 3
 _ENDING_SWEEPS: Final = 1.5
+# A long turn may take this share of the remaining time while another tier has patience left.
+_LONG_TURN_SHARE: Final = 0.15
 # That end takes at most this share of the time limit.
 _ENDING_SHARE: Final = 0.2
 # The time is divided as if no more were left than this multiple of the time so far, plus some sweeps.
@@ -151,18 +153,25 @@ def schedule(
     baseline: Baseline | None = None,
     *,
     puts_plans_first: bool = False,
+    focus: Focus | None = None,
 ) -> None:
     """Run methods until all tiers are closed, none can gain, or the time is up.
 
     `audit` runs before each turn of the calling thread. It may withdraw bounds, which reopens their tiers.
     The `baseline` is polled before every turn, and keeps one of the threads idle while it runs.
     If it `puts_plans_first`, a long turn waits for the urgent turns of all tiers, and the search ends with
-    short turns on the plan.
+    short turns on the plan. A search that goes on with a later deadline passes the same `focus` again.
     """
     for method in methods:
         method.restart()
     with suppress(OutOfTime):  # also between turns, while a method decides whether it applies
-        _Scheduler(state, methods, min(threads, MAX_THREADS), audit, baseline, puts_plans_first).run()
+        threads, focus = min(threads, MAX_THREADS), focus or new_focus(state)
+        _Scheduler(state, methods, threads, audit, baseline, puts_plans_first, focus).run()
+
+
+def new_focus(state: SearchState) -> Focus:
+    """Return the `Focus` of a search that has had no turn."""
+    return Focus(_TRIAL_SWEEPS * state.sweep_seconds)
 
 
 @contextmanager
@@ -194,6 +203,7 @@ class _Scheduler:
         audit: Callable[[], None],
         baseline: Baseline | None,
         puts_plans_first: bool,
+        focus: Focus,
     ) -> None:
         self._audit, self._baseline, self._puts_plans_first = audit, baseline, puts_plans_first
         self._withdrawn = state.incumbent.withdrawn
@@ -203,7 +213,7 @@ class _Scheduler:
         self._accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
         self._open_tiers: list[int] = []  # as of the last choice of a turn
         self._exhausted: set[int] = set()  # those on which no method could work then
-        self._focus = Focus(_TRIAL_SWEEPS * state.sweep_seconds)
+        self._focus = focus
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
         self.lock = FairLock()
@@ -284,7 +294,7 @@ class _Scheduler:
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
             return None
-        _, tier, is_routine, _, rank, wanted_seconds = min(self._for_plans(bids, until_due) or bids)
+        _, tier, is_routine, _, rank, wanted_seconds = min(self._for_plans(bids, until_due, delays) or bids)
         # It gets all of the time, unless something else could use some.
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
@@ -318,7 +328,9 @@ class _Scheduler:
             gaps, state.costs, self.threads * min(state.deadline.at - now, planned), running
         )
 
-    def _for_plans(self, bids: list[_Bid], until_due: dict[int, float]) -> list[_Bid]:
+    def _for_plans(
+        self, bids: list[_Bid], until_due: dict[int, float], delays: dict[int, float]
+    ) -> list[_Bid]:
         """Return the bids that go before the others if the search puts plans first."""
         if not self._puts_plans_first:
             return bids
@@ -328,6 +340,13 @@ class _Scheduler:
         if min(until_due.values()) < sweep / 2:
             return [bid for bid in bids if self._methods[bid.rank].gives_plans]
         short = [bid for bid in bids if budget[bid] <= _LONG_SWEEPS * sweep]
+        patient = {tier for tier, delay in delays.items() if not delay}
+        longest = _LONG_TURN_SHARE * self._state.deadline.remaining
+        bids = [
+            bid
+            for bid in bids
+            if bid in short or bid.seconds <= longest or not bid.is_routine or patient <= {bid.tier}
+        ]
         is_long_next = bool(bids) and min(bids).is_routine and min(bids) not in short
         return [bid for bid in short if is_long_next and not bid.is_routine] or bids
 

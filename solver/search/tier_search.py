@@ -30,7 +30,7 @@ from .group_domains import GroupDomains
 from .params import SearchParams, default_params
 from .repair import repair
 from .result import RoundResult
-from .scheduler import Method, schedule
+from .scheduler import Method, new_focus, schedule
 from .scores import PreferenceMoves
 from .state import SearchState
 
@@ -166,19 +166,26 @@ class RoundSearch:
     def _search(self) -> None:
         """Run the methods up to each horizon in turn, as if that were the time limit."""
         state, methods, workers = self.state, self.methods(), self.options.workers
+        focus = new_focus(state)
         for seconds in self._horizons():
             self._horizon = Deadline(self.start + seconds)
             state.options = replace(self.options, time_limit=min(seconds, self.options.time_limit))
             self._end_by(Deadline(self.start + self.options.time_limit))
             schedule(
-                state, methods, workers, self._check_bounds, self._greedy, puts_plans_first=state.is_large
+                state,
+                methods,
+                workers,
+                self._check_bounds,
+                self._greedy,
+                puts_plans_first=state.is_large,
+                focus=focus,
             )
             state.commit_candidate()
             if state.interrupted or not any(state.gaps()):
                 return
 
     def _horizons(self) -> list[float]:
-        """Return the seconds from the start at which the search begins again with the highest open tier.
+        """Return the seconds from the start at which a stage of the search ends.
 
         Each is a quarter of the next, so a longer search first finds the plan of a shorter one. The last is
         infinite. CP-SAT would lose its work at each, so a search that relies on it has only that one.
