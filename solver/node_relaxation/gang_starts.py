@@ -7,6 +7,7 @@ whole gangs.
 
 from __future__ import annotations
 
+from collections import deque
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
@@ -17,20 +18,30 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.model import ArrayModel
+    from ..kernel.tables import FloatMatrix, FloatVector
     from .columns import Columns
     from .pattern_master import PatternMaster
     from .program import Program
 
-# A step fixes each start whose fraction is at least this, or else the largest one.
+# A step fixes the starts of up to this share of the open gangs. After a failure, it regrows by the factor.
+_STEP: Final = 0.2
+_STEP_GROWTH: Final = 1.5
+# A start of this size counts as the second number towards that share.
 _NEARLY_WHOLE: Final = 0.8
+_WHOLE_RISK: Final = 0.4
+# A smaller start than this is fixed only alone.
+_MIN_JOINT_START: Final = 0.3
 # A start below this counts as zero.
 _NEGLIGIBLE: Final = 0.05
 # Starts whose fractions differ by less than this are taken in a random order.
 _NOISE: Final = 0.15
 # The chance that a started gang chooses its domain again. Each search draws one of these.
-_RELEASED_SHARES: Final = (0.3, 1.0)
-# The branches that may fail in one search.
-_MAX_FAILURES: Final = 6
+_RELEASED_SHARES: Final = (0.15, 0.3, 0.5, 1.0)
+# The branches that may fail in one search: some, and more for each gang that chooses its domain.
+_MIN_FAILURES: Final = 5
+_FAILURES_PER_GANG: Final = 0.7
+# Only the latest open branches are kept, since each has a copy of the master.
+_MAX_BRANCHES: Final = 10
 
 
 class GangStarts:
@@ -109,9 +120,11 @@ class GangStarts:
         is_open &= (counts == 0) | (random.random(len(counts)) < random.choice(_RELEASED_SHARES))
         counts[is_open] = 0
         n_gangs = self._program.upper[self.variables]  # in each start's group
-        branches, n_failures = [(master, counts, is_open & self._can_hold_quorum(master))], 0
-        while branches and n_failures <= _MAX_FAILURES:
-            master, counts, is_open = branches.pop()
+        is_open &= self._can_hold_quorum(master, master.capacity_beside_costly_victims(freed))
+        branches, n_failures = deque([(master, counts, is_open, _STEP)], _MAX_BRANCHES), 0
+        max_failures = _MIN_FAILURES + _FAILURES_PER_GANG * master.free_values[self.variables] @ is_open
+        while branches and n_failures <= max_failures:
+            master, counts, is_open, step = branches.pop()
             is_open &= np.bincount(self._group, counts)[self._group] < n_gangs
             self._restrict(master, counts, is_open)
             if not solve(master):
@@ -121,23 +134,35 @@ class GangStarts:
                 return True
             values = np.where(is_open, master.free_values[self.variables], 0)
             if values.max() < _NEGLIGIBLE:
-                branches.append((master, counts, np.zeros_like(is_open)))
+                branches.append((master, counts, np.zeros_like(is_open), step))
                 continue
-            chosen = np.flatnonzero(values >= _NEARLY_WHOLE)
-            if not len(chosen):
-                chosen = (values * (1 + _NOISE * random.random(len(values)))).argsort()[-1:]
-            chosen = chosen[np.argsort(-values[chosen])]  # the first ones may use up a group
-            is_open[chosen[-1]] = False
-            branches.append((master.copy(), counts.copy(), is_open.copy()))  # without the least certain one
+            chosen = self._next_starts(values, step, random)
+            # If several fail together, fewer are tried. One that fails alone is ruled out.
+            others = is_open.copy()
+            others[chosen] = len(chosen) > 1
+            branches.append((master.copy(), counts.copy(), others, step / 2 if len(chosen) > 1 else step))
             for start in chosen:
                 n_left = n_gangs[start] - counts[self._group == self._group[start]].sum()
                 counts[start] = min(max(round(values[start]), 1), n_left)
-                is_open[start] = False
-            branches.append((master, counts, is_open))
+            is_open[chosen] = False
+            branches.append((master, counts, is_open, min(_STEP_GROWTH * step, _STEP)))
         return False
 
-    def _can_hold_quorum(self, master: PatternMaster) -> Bools:
-        """Return the starts whose free nodes hold enough members beside the victims that must stay.
+    def _next_starts(self, values: FloatVector, step: float, random: np.random.Generator) -> Ints:
+        """Choose the largest starts, for a share `step` of the gangs; the nearly whole ones count less.
+
+        Fractional ones of the same group or domain compete, so only the first of them is taken.
+        """
+        order = np.argsort(-values * (1 + _NOISE * random.random(len(values))))
+        order = order[: max(np.count_nonzero(values >= _MIN_JOINT_START), 1)]
+        is_whole, is_first = values[order] >= _NEARLY_WHOLE, np.ones(len(order), dtype=np.bool_)
+        for owners in (self._group[order], self._domain[order]):
+            is_first &= np.isin(np.arange(len(order)), np.unique(owners, return_index=True)[1])
+        risks = np.where(is_whole, _WHOLE_RISK, 1)[is_whole | is_first].cumsum()
+        return order[is_whole | is_first][: max(np.count_nonzero(risks <= step * values.sum()), 1)]
+
+    def _can_hold_quorum(self, master: PatternMaster, capacity: FloatMatrix) -> Bools:
+        """Return the starts whose free nodes hold enough members within a capacity.
 
         The LP would start half a gang in a domain that holds only half of it.
         """
@@ -146,7 +171,8 @@ class GangStarts:
             starts = np.flatnonzero(self._group == group)
             domains = self._program.domain[self._key[starts[0]]]
             for member in self._members[group]:
-                slots = np.bincount(domains + 1, master.free_slots(member), self._domain.max() + 2)[1:]
+                slots = master.free_slots(member, capacity)
+                slots = np.bincount(domains + 1, slots, self._domain.max() + 2)[1:]
                 n_members[starts] += np.minimum(slots[self._domain[starts]], master.upper[member])
         return np.asarray(n_members >= self._quorum)
 

@@ -10,14 +10,13 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..backends.integer_matrix import IntegerMatrix
-from ..kernel.tables import concatenated_ranges
 from .columns import Columns, unit_columns
 
 if TYPE_CHECKING:
     from numpy.typing import ArrayLike
 
     from ...framework.definitions.arrays import Bools, Ints
-    from ..kernel.tables import FloatVector, Lists
+    from ..kernel.tables import FloatVector
     from .tier_program import TierProgram
 
 # A row with a larger limit is dropped: the limit is no exact float, and in practice means none.
@@ -27,15 +26,10 @@ _TOLERANCE: Final = 1e-6
 
 
 class MatrixBuilder:
-    """The columns and rows so far. `limits` are those of the program's rows, including the tier's own.
+    """The columns and rows so far. `limits` are those of the program's rows, including the tier's own."""
 
-    `further_rows` lists, by variable, more rows in which it has the coefficient 1.
-    """
-
-    def __init__(
-        self, tier_program: TierProgram, limits: FloatVector, further_rows: Lists | None = None
-    ) -> None:
-        self._tier_program, self._further_rows = tier_program, further_rows
+    def __init__(self, tier_program: TierProgram, limits: FloatVector) -> None:
+        self._tier_program = tier_program
         self._is_active = tier_program.active_rows(patterns=True) | tier_program.active_rows(patterns=False)
         self._limits = limits.copy()
         self._upper = self._denominator = np.zeros(0, dtype=np.int64)
@@ -69,11 +63,6 @@ class MatrixBuilder:
         column, row, amount = patterns.entries(program)
         is_used = self._is_active[row] & (uses_capacity | (row < program.first_capacity_row))
         self.add_entries(row[is_used], numbers[column[is_used]], amount[is_used].astype(np.int64))
-        if self._further_rows is not None:
-            (start, rows), (variables, counts) = self._further_rows, patterns.pattern.T
-            lengths = np.diff(start)[variables]
-            row = rows[concatenated_ranges(start[variables], lengths)].astype(np.int64)
-            self.add_entries(row, numbers.repeat(patterns.length).repeat(lengths), counts.repeat(lengths))
         if current is not None:
             row, column, used = np.hstack(self._entries[n_parts:])
             self._limits += np.bincount(row, used * current[column - first], len(self._limits))

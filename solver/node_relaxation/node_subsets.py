@@ -46,11 +46,10 @@ class PlanRows:
     counts : int[J]
         The placements and evictions.
     values : float[J]
-        The absent pods, and the least values of the auxiliary variables with which the rows hold.
+        The absent pods, and the least values of the auxiliary variables with which the rows hold. That
+        is negative for a spread's minimum that the plan lowers, which then stays as it is.
     slack : float[R]
         By how much each row may rise; 0 for the tiers.
-    victim_rows : Lists
-        See `SpreadMinima.victim_rows`.
     """
 
     def __init__(self, tier_program: TierProgram, patterns: Columns, minima: SpreadMinima) -> None:
@@ -69,10 +68,10 @@ class PlanRows:
         needed = np.zeros(len(upper))
         np.maximum.at(needed, variables[relieves], slack[rows[relieves]] / amounts[relieves])
         self.values: FloatVector = np.minimum(np.ceil(needed * steps - _TOLERANCE) / steps, upper)
+        rises = minima.rises(tier_program, patterns)
+        lowered = minima.variables[rises < 0]
+        self.values[lowered] = rises[rises < 0] / steps[lowered]
         slack -= np.bincount(rows, amounts * self.values[variables], len(slack))
-
-        self.victim_rows = minima.victim_rows(tier_program, minima.rises(patterns))
-        slack[self.victim_rows.values] -= minima.evictions(patterns)[self.victim_rows.values]
         slack[: program.first_coupling_row] = 0
         self.slack: FloatVector = slack.clip(min=0)
 
@@ -80,7 +79,7 @@ class PlanRows:
         """Return the auxiliary variables, and those of absent pods, that have a term in some rows."""
         variables, their_rows = self._terms
         variables = np.unique(variables[rows[their_rows]])
-        return variables[self.tier_program.upper[variables] > 0]
+        return variables[(self.tier_program.upper[variables] > 0) & (self.values[variables] >= 0)]
 
 
 class SubsetProgram:
@@ -97,7 +96,7 @@ class SubsetProgram:
             plan.tier_program.program,
         )
         self._nodes, self._types = nodes, program.type_of_node[nodes]
-        self._matrix = matrix = MatrixBuilder(tier_program, plan.slack, plan.victim_rows)
+        self._matrix = matrix = MatrixBuilder(tier_program, plan.slack)
 
         # These tables are by variable and *place*, a position among the nodes.
         own = plan.patterns.select(nodes)

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...runtime.deadline import Deadline
-    from ..kernel.tables import FloatVector, Lists
+    from ..kernel.tables import FloatMatrix, FloatVector, Lists
+    from .tier_program import TierProgram
 
 # The solution has stalled if its priced excess changes by a factor in this range, and slack offsets little of
 # it. All dual values then grow by the last factor.
@@ -31,7 +32,7 @@ _STALLED_RANGE: Final = (0.8, 1.3)
 _MIN_NET_EXCESS: Final = 0.7
 _DUAL_GROWTH: Final = 1.2
 # A dive caps each dual value at this times (its value at the start + the largest dual value of a tier's row).
-_DIVE_DUAL: Final = 3.0
+_DIVE_DUAL: Final = 12.0
 # A row's use may exceed an integer by this much, and still be rounded down to it.
 _USAGE_TOLERANCE: Final = 0.1
 # The fewest and the most passes of sequential pricing in an iteration. They divide some sweeps among them,
@@ -43,6 +44,8 @@ _MIN_PASS_SWEEPS: Final = 10
 _MIN_SAMPLE: Final = 64
 # A sample of a larger share of the variables saves too little.
 _MAX_SAMPLED_SHARE: Final = 0.25
+# A column is light below this share of the highest weight in its block.
+_LIGHT: Final = 0.05
 # The penalty of the augmented Lagrangian in a dive.
 _DIVE_PENALTY: Final = 0.8
 
@@ -180,12 +183,17 @@ class PatternMaster(Master):
         other.price(effort, deadline)
         return other
 
-    def restricted(self, freed: Columns, fixed: Columns, closed: Sequence[int]) -> PatternMaster:
+    def restricted(
+        self, strict: TierProgram, freed: Columns, fixed: Columns, closed: Sequence[int]
+    ) -> PatternMaster:
         """Return a copy in which some of a plan's patterns are fixed, and its others are columns.
 
-        The `closed` pending variables get no further pods.
+        It solves the `strict` program, which may have further terms. The `closed` pending variables get no
+        further pods.
         """
-        other = self.copy()
+        other, (terms, coefficients) = self.copy(), strict.terms_of(self._active)
+        other.tier_program, other.program = strict, strict.program
+        other._arrays = other._arrays._replace(terms=terms, coefficients=coefficients)  # noqa: SLF001
         other.columns, other._penalty = other.columns.joined(freed), _DIVE_PENALTY  # noqa: SLF001
         other.fix(fixed)
         if len(variables := np.array(closed, dtype=np.int64)):
@@ -199,20 +207,51 @@ class PatternMaster(Master):
         """The tier's cost with the fixed patterns, which `fix` has subtracted from a limit of 0."""
         return float(self.objective - self.row_limits[self.tier])
 
-    def start_dive(self) -> None:
-        """Let the solution exceed any row at a high price, but let no single pattern exceed one."""
-        self._is_diving = True
+    def start_dive(self, caution: float) -> None:
+        """Let the solution exceed any row at a high price, but let no single pattern exceed one.
+
+        `caution` multiplies the penalties. With more, a dive keeps the rows more often, at a higher cost.
+        """
+        self._is_diving, self._penalty = True, caution * _DIVE_PENALTY
         cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
         np.minimum(self._arrays.max_dual, cap, out=self._arrays.max_dual)
+
+    def drop_light_columns(self) -> None:
+        """Keep the columns with a notable weight in their block. The sweeps spread weight over dozens."""
+        columns, heaviest = self.columns, np.zeros(len(self.multiplicity))
+        np.maximum.at(heaviest, columns.block, columns.weight)
+        self.columns = columns.select(np.flatnonzero(columns.weight >= _LIGHT * heaviest[columns.block]))
+        self._rescale_weights()
+
+    def _rescale_weights(self) -> None:
+        """Let the weights of each block add up to its nodes."""
+        weight, block = self.columns.weight, self.columns.block
+        totals = np.bincount(block, weight, len(self.multiplicity))
+        weight *= (self.multiplicity / np.maximum(totals, 1e-200))[block]
 
     def set_concavity(self, concavity: float) -> None:
         """Make a column cheaper by this much per unit of weight, up to 1, so that weights become whole."""
         self._arrays = self._arrays._replace(concavity=concavity)
 
-    def free_slots(self, variable: int) -> FloatVector:
+    def capacity_beside_costly_victims(self, plan: Columns) -> FloatMatrix:
+        """Return each node type's capacity, less the victims of higher tiers that some patterns spare."""
+        program, victims = self.program, self.program.victims.values.astype(np.int64)
+        types, prices = program.node_type[victims], np.zeros(len(self.prices))
+        prices[1 : self.tier] = 1
+        n_evicted = np.bincount(
+            plan.pattern[:, PATTERN_VARIABLE], plan.pattern[:, PATTERN_COUNT], len(self.upper)
+        )
+        n_spared = (self.upper - n_evicted)[victims] * (
+            unit_columns(victims, types).costs(program, prices) > 0
+        )
+        capacity = self._arrays.capacity.copy()
+        np.subtract.at(capacity, types, program.demand[victims] * n_spared[:, None])
+        return capacity
+
+    def free_slots(self, variable: int, capacity: FloatMatrix) -> FloatVector:
         """Return how many pods of a pending variable the free nodes of each type hold, by capacity alone."""
         m, demand = self._arrays, self.program.demand[variable]
-        slots = (m.capacity[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=self.upper[variable])
+        slots = (capacity[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=self.upper[variable])
         return np.asarray(slots.clip(min=0) * self.multiplicity * m.allowed[m.region[variable]])
 
     def stakes(self) -> FloatVector:
@@ -281,10 +320,9 @@ class PatternMaster(Master):
         self.fix_variables(complete, np.zeros(len(complete)))  # these classes have no absent pod
         # Rescale the weights of each block to its remaining nodes. A dive takes 1 off the weight of each
         # pattern that it fixes, so some may be negative.
-        weight, block, pattern = self.columns.weight, self.columns.block, self.columns.pattern
+        weight, pattern = self.columns.weight, self.columns.pattern
         np.maximum(weight, 1e-9, out=weight, where=weight < 0)
-        totals = np.bincount(block, weight, len(self.multiplicity))
-        weight *= (self.multiplicity / np.maximum(totals, 1e-200))[block]
+        self._rescale_weights()
         np.minimum(
             pattern[:, PATTERN_COUNT], self.upper[pattern[:, PATTERN_VARIABLE]], out=pattern[:, PATTERN_COUNT]
         )

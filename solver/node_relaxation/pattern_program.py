@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from .columns import Columns
-from .master_arrays import MAX_DUAL
 from .matrix import MatrixBuilder
 from .rounding import spread_over_nodes
 from .slots import SlotColumns
@@ -38,9 +37,13 @@ _SETTLING_WORK: Final = 400
 # The rounds that collect patterns for CP-SAT.
 _COLLECTING_ROUNDS: Final = 9
 # The rounds after each step of branching on the domains of gangs.
-_BRANCH_ROUNDS: Final = 5
-# A branch with this violation after twice as many is infeasible.
-_BRANCH_VIOLATION: Final = 20.0
+_BRANCH_ROUNDS: Final = 3
+# They are repeated up to this often, while the violation is between the next two numbers.
+_BRANCH_TRIES: Final = 4
+_FEASIBLE_BRANCH: Final = 1.5
+_HOPELESS_BRANCH: Final = 200.0
+# A branch that ends with this violation is infeasible.
+_BRANCH_VIOLATION: Final = 5.0
 # The work on one knapsack.
 _EFFORT: Final = 5_000
 # A pattern is collected if it has this weight.
@@ -60,8 +63,13 @@ _MAX_CONCAVITY: Final = 1.2
 _WHOLE_TOLERANCE: Final = 0.01
 # Patterns whose weights differ by less than this are taken in a random order.
 _WEIGHT_NOISE: Final = 0.05
-# The further rounds before a dive.
+# A spread minimum within this many pods of an integer counts as whole.
+_RISE_TOLERANCE: Final = 0.05
+# The further rounds before a dive, after each step that fixes minima.
 _DIVE_ROUNDS: Final = 3
+# A dive's mean caution grows by this with each unit of cost that it may lose, up to a limit.
+_CAUTION_PER_UNIT: Final = 0.5
+_MAX_CAUTION: Final = 7.0
 # A violation below this counts as none.
 _DIVE_VIOLATION: Final = 0.1
 
@@ -85,18 +93,18 @@ class PatternProgram:
     ) -> None:
         self._freed, self._fixed = plan.select(np.flatnonzero(is_free)), plan.select(np.flatnonzero(~is_free))
         self._freed.weight[:] = _FREED_WEIGHT * (not is_free.all())
-        self.master = master.restricted(self._freed, self._fixed, closed)
+        strict = minima.with_evictions(master)
+        self.master = master.restricted(strict, self._freed, self._fixed, closed)
+        self._minima, self._rises = minima, minima.rises(strict, plan)
+        minima.fix(self.master, self._rises, self._rises < 0)  # no variable can lower a minimum
         self._is_open = np.ones(len(master.upper), dtype=np.bool_)  # by variable
+        self._is_open[minima.variables] = self._rises >= 0
         if kept_starts is not None:
             kept_starts.keep(self.master, plan)
             self._is_open[kept_starts.variables] = False
         self._max_cost, self._random = max_cost, random
         # A dive changes these, but the program keeps the slots of its patterns open.
         self._n_kept, self._limits = len(self._fixed.block), self.master.row_limits.copy()
-        self._minima, self._rises = minima, minima.rises(plan)
-        self._victim_rows = minima.victim_rows(master.tier_program, self._rises)
-        rows = np.unique(self._victim_rows.values)
-        self._limits[rows] -= minima.evictions(self._fixed)[rows]
         self._n_nodes, self._n_pods = (
             self.master.multiplicity.copy(),
             self.master.upper[: master.program.n_pending].copy(),
@@ -107,11 +115,14 @@ class PatternProgram:
 
         def solve(master: PatternMaster) -> bool:
             self.master = master
-            self._generate(_BRANCH_ROUNDS, deadline)
-            if 1 <= master.violation < MAX_DUAL:
+            master.drop_light_columns()
+            for _ in range(_BRANCH_TRIES):
                 self._generate(_BRANCH_ROUNDS, deadline)
+                if not _FEASIBLE_BRANCH <= master.violation < _HOPELESS_BRANCH:
+                    break
             return self._may_gain and master.violation < _BRANCH_VIOLATION and not deadline.expired
 
+        self._minima.fix(self.master, self._rises, self.master.upper[self._minima.variables] > 0)
         return starts.branch(self.master, self._freed, self._fixed, solve, self._random)
 
     def solve(self, sizes: SlotSizes, max_nodes: int, seconds: float, deadline: Deadline) -> Columns | None:
@@ -160,7 +171,7 @@ class PatternProgram:
     def _new_matrix(self) -> MatrixBuilder:
         master, limits = self.master, self._limits.copy()
         limits[master.tier] += self._max_cost - master.program.unavoidable_cost[master.tier]
-        matrix = MatrixBuilder(master.tier_program, limits, self._victim_rows)
+        matrix = MatrixBuilder(master.tier_program, limits)
         matrix.add_variables_of_no_node(self._is_open)
         return matrix
 
@@ -176,15 +187,21 @@ class PatternProgram:
                 break
         return reduce(Columns.joined, used)
 
-    def _fix_minima(self) -> None:
-        """Fix the spread minima: at the plan's if they are within a pod of those, and else at the nearest."""
+    def _fix_minima(self, deadline: Deadline) -> None:
+        """Round the rises of the spread minima towards the plan's.
+
+        Those that would exceed the plan's go last, since the others may need the same capacity.
+        """
         master, variables = self.master, self._minima.variables
         steps = master.program.denominator[variables]
-        rises = master.free_values[variables] * steps
-        is_near = np.abs(rises - self._rises) < 1 - _WHOLE_TOLERANCE
-        rises = np.where(is_near, np.maximum(self._rises, 0), rises.round())
-        is_open = master.upper[variables] > 0
-        master.fix_variables(variables[is_open], (rises / steps)[is_open])
+        while True:
+            is_open, values = master.upper[variables] > 0, master.free_values[variables] * steps
+            rises = self._rises.clip(np.floor(values + _RISE_TOLERANCE), np.ceil(values - _RISE_TOLERANCE))
+            is_safe = is_open & (rises <= self._rises)
+            self._minima.fix(master, rises, is_safe if is_safe.any() else is_open)
+            self._generate(_DIVE_ROUNDS, deadline)
+            if not (master.upper[variables].any() and self._may_gain):
+                return
 
     def _sharpen(self, n_rounds: int, concavity: float, deadline: Deadline) -> float:
         """Run column generation while the concavity grows; return its next value."""
@@ -205,9 +222,9 @@ class PatternProgram:
             return True
         if not self._may_gain:
             return False
-        self._fix_minima()
-        self._generate(_DIVE_ROUNDS, deadline)
-        master.start_dive()
+        self._fix_minima(deadline)
+        margin = max(self._max_cost - master.cost, 0)
+        master.start_dive(min(1 + _CAUTION_PER_UNIT * margin * self._random.uniform(0, 2), _MAX_CAUTION))
         concavity = _FIRST_CONCAVITY
         for _ in range(_SHARPENING_STEPS):
             if self._may_gain:
@@ -215,6 +232,7 @@ class PatternProgram:
         while (n_free := int(master.multiplicity.sum())) > n_left and self._may_gain:
             chosen = self._next_columns(n_free, deadline)[: n_free - n_left]
             patterns = master.columns.select(chosen)
+            self._minima.reserve(master, patterns)
             self._fixed = self._fixed.joined(patterns)
             np.subtract.at(master.columns.weight, chosen, 1)
             master.fix(patterns)

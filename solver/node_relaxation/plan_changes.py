@@ -45,13 +45,10 @@ _RACKS: Final = (40, 2.0, 0.15)
 _SLOTS: Final = (100, 2.0, 0.8)
 # The nodes and the weight of each size of dive. The pools share those weights.
 _DIVES: Final = ((28, 1.0), (75, 1.0), (LARGE_DIVE, 1.5), (100_000, 1.0))
-# The range of the nodes on which gangs choose their domains by branching.
-_BRANCHED_NODES: Final = (30, 110)
+# The same for the programs in which gangs choose their domains by branching.
+_BRANCHINGS: Final = ((100, 1.0), (300, 1.5), (100_000, 1.5))
 # Up to this many nodes of other domains take the pods that those gangs displace.
 _MAX_OTHER_NODES: Final = 100
-# The factor by which `_BRANCHED_NODES` grows if no choice of domains gains, and else shrinks; and its limit.
-_BRANCHING_GROWTH: Final = 1.2
-_MAX_BRANCHING_SCALE: Final = 2.5
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
 _FREE_AT_RANDOM: Final = 0.3
 # The same for a node that does not suit the chosen pod of a subset's first node.
@@ -99,7 +96,8 @@ class _PricedPlan:
 
     @cached_property
     def rows(self) -> PlanRows:
-        return PlanRows(self.master.tier_program, self.patterns, self._programs.minima)
+        minima = self._programs.minima
+        return PlanRows(minima.with_evictions(self.master), self.patterns, minima)
 
 
 def _whole_units(unit: Ints, nodes: Ints, count: int) -> Bools:
@@ -120,8 +118,11 @@ class PlanChanges:
         self._model: ArrayModel = programs.model
         self._program: Program = programs.program
         self._portfolio = Portfolio(self._tactics(), self._random)
+        branchings = [
+            Tactic("dive", np.ones(len(self._program.type_of_node), np.bool_), *each) for each in _BRANCHINGS
+        ]
+        self._branchings = Portfolio(branchings, self._random)
         self._priced: dict[int, _PricedPlan] = {}  # the latest of each tier
-        self._branching_scales: dict[int, float] = {}  # by tier: the factor on `_BRANCHED_NODES`
 
     def _tactics(self) -> list[Tactic]:
         types, programs = self._program.type_of_node, self._programs
@@ -233,44 +234,56 @@ class PlanChanges:
         deadline: Deadline,
     ) -> Assignment | None:
         programs, master, plan, n_nodes = self._programs, priced.master, priced.plan, attempt.n_nodes
-        nodes, closed = self._sample(priced.weights() * attempt.tactic.pool), np.zeros(0, dtype=np.int64)
-        if rigid and self._random.random() > _UNRESTRICTED_CHANCE:
-            is_rigid, (variables, hosts) = self._variables_of(rigid), priced.pairs.T
-            is_rigid[self._program.n_pending :] = False
-            victims = [cls for cls in rigid if cls >= self._model.n_pod_classes]
-            taken = np.append(hosts[is_rigid[variables]], plan.nodes[self._model.items_of(victims)])
-            if len(others := nodes[~np.isin(nodes, taken)]) >= _MIN_FLEXIBLE_SHARE * len(nodes):
-                nodes, closed = others, np.flatnonzero(is_rigid)
+        nodes, closed = self._without_rigid(
+            self._sample(priced.weights() * attempt.tactic.pool), priced, rigid
+        )
         # The first program with slots begins as a large dive, and so do half of the others.
         is_large = exact_seconds and (not attempt.tactic.sizes or self._random.integers(2))
         n_free = max(n_nodes, LARGE_DIVE) if is_large else n_nodes
         is_free = np.isin(np.arange(len(priced.waste)), nodes[:n_free])
         starts = programs.starts if programs.has_gangs else None
         program = PatternProgram(
-            master, priced.patterns, is_free, max_cost, programs.minima, self._random, closed.tolist(), starts
+            master, priced.patterns, is_free, max_cost, programs.minima, self._random, closed, starts
         )
         solution = program.solve(programs.sizes, n_nodes, exact_seconds, deadline)
         return None if solution is None else from_patterns(self._model, master, solution, plan, is_free)
 
+    def _without_rigid(self, nodes: Ints, priced: _PricedPlan, rigid: list[int]) -> tuple[Ints, list[int]]:
+        """Return some nodes, usually without those of `rigid` pods, and then the variables of those pods."""
+        if rigid and self._random.random() > _UNRESTRICTED_CHANCE:
+            is_rigid, (variables, hosts) = self._variables_of(rigid), priced.pairs.T
+            is_rigid[self._program.n_pending :] = False
+            victims = [cls for cls in rigid if cls >= self._model.n_pod_classes]
+            taken = np.append(hosts[is_rigid[variables]], priced.plan.nodes[self._model.items_of(victims)])
+            if len(others := nodes[~np.isin(nodes, taken)]) >= _MIN_FLEXIBLE_SHARE * len(nodes):
+                return others, np.flatnonzero(is_rigid).tolist()
+        return nodes, []
+
     def move_gangs(
-        self, master: PatternMaster, costs: Sequence[int], plan: Assignment, deadline: Deadline
+        self,
+        master: PatternMaster,
+        costs: Sequence[int],
+        plan: Assignment,
+        seconds: float,
+        deadline: Deadline,
     ) -> Change:
-        """Choose the gangs and patterns of a few domains again."""
+        """Choose the gangs and patterns of as many domains again as it can handle in some `seconds`."""
+        start, attempt = peek_clock(), self._branchings.choose(master.tier, seconds)
         programs, priced, types = self._programs, self._price(master, plan), self._program.type_of_node
         starts = programs.starts
         nodes = self._sample(priced.weights() * starts.usable_types(master)[types])
-        scale = self._branching_scales.get(master.tier, 1.0)
-        n_free = int(scale * self._random.integers(*_BRANCHED_NODES))
-        is_free = _whole_units(self._program.domain[starts.finest_key][types], nodes, n_free)
+        is_free = _whole_units(self._program.domain[starts.finest_key][types], nodes, attempt.n_nodes)
         is_free[self._sample(priced.weights())[: self._random.integers(_MAX_OTHER_NODES)]] = True
+        nodes, closed = self._without_rigid(np.flatnonzero(is_free), priced, list(self._rigid_classes))
+        is_free = np.isin(np.arange(len(is_free)), nodes)
         program = PatternProgram(
-            master, priced.patterns, is_free, costs[-1] - 1, programs.minima, self._random
+            master, priced.patterns, is_free, costs[-1] - 1, programs.minima, self._random, closed
         )
         may_gain = program.choose_domains(starts, deadline)
-        scale = scale / _BRANCHING_GROWTH if may_gain else scale * _BRANCHING_GROWTH
-        self._branching_scales[master.tier] = min(max(scale, 1.0), _MAX_BRANCHING_SCALE)
         solution = program.solve(programs.sizes, 0, 0, deadline) if may_gain else None
-        return Change(from_patterns(self._model, master, solution, plan, is_free) if solution else None)
+        self._branchings.resize(attempt, peek_clock() - start)
+        hint = from_patterns(self._model, master, solution, plan, is_free) if solution else None
+        return Change(hint, lambda saving: self._branchings.record(attempt, peek_clock() - start, saving))
 
     @cached_property
     def _rigid_classes(self) -> set[int]:
@@ -278,7 +291,7 @@ class PlanChanges:
         members = {cls for counter in self._model.gangs.counters for cls in counter.matching}
         labels = self._program.row_labels
         members.difference_update(*(label.subject for label in labels if label.kind == "members"))
-        return classes_with_omitted_rules(self._model) | members
+        return classes_with_omitted_rules(self._model) | self._program.omitted_classes | members
 
     def _variables_of(self, classes: list[int]) -> Bools:
         """Return the variables of some classes of pods and victims."""

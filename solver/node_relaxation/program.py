@@ -86,6 +86,7 @@ class Program:
     first_class_row: int
     first_capacity_row: int
     row_labels: list[RowLabel]  # the meaning of the coupling rows; certificates omit rows without a label
+    omitted_classes: set[int]  # the pod classes of the affinities that get no rows
 
     # The node rules. A pod that has the rule *carries* it, and one that the rule counts *matches* it.
     rules: Lists  # by variable: (rule, whether it matches, whether it carries)
@@ -235,6 +236,7 @@ class _Packer:
             first_class_row=first_class_row,
             first_capacity_row=first_capacity_row,
             row_labels=builder.labels,
+            omitted_classes=builder.omitted_classes,
             rules=lists_of(rule_links, width=3),
             rule_limit=np.array([min(counter.limit, MAX_LIMIT) for counter in counters], dtype=np.int64),
             rule_key=np.array([counter.key for counter in counters], dtype=np.int64),

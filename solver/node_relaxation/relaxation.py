@@ -73,6 +73,8 @@ _FIRST_BOUND: Final = 0.02
 # iterations.
 _NEARLY_SOLVED: Final = 0.15
 _MAX_UNSOLVED_ITERATIONS: Final = 12
+# After this many, its columns and dual values are a good start for a dive, which solves its nodes again.
+_GUIDING_ITERATIONS: Final = 2
 # The bound lags if it may still rise by this share of its distance from the plan, within some iterations.
 _LAG: Final = 0.25
 _LAG_ITERATIONS: Final = 12
@@ -234,14 +236,14 @@ class NodeRelaxation:
         return True
 
     def _publish(self, search: _TierSearch, cost: int, *, has_risen: bool) -> None:
-        """Copy the pattern form for other threads if it is nearly solved, or its estimate `has_risen`."""
+        """Copy the pattern form for other threads if it can guide them, or its estimate `has_risen`."""
         if search.patterns is None:
             return
         is_near = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
         if is_near or search.iterations >= _MAX_UNSOLVED_ITERATIONS or self._has_converged(search):
             search.guide = search.solved = search.patterns.copy()
             search.first_cost = search.first_cost or cost
-        elif has_risen:
+        elif has_risen or search.iterations >= _GUIDING_ITERATIONS:
             search.guide = search.patterns.copy()
 
     def falls_short(self, given: Sequence[int], cost: int) -> bool:
@@ -285,6 +287,13 @@ class NodeRelaxation:
             (master := master.copy()).set_given(given)
             search.guide = master
         return master
+
+    def has_good_guide(self, given: Sequence[int]) -> bool:
+        """Whether the `guide` has had some iterations for these costs above."""
+        search = self._searches.get(len(given))
+        if search is None or search.patterns is None or search.patterns.given != tuple(given):
+            return False
+        return search.iterations >= _GUIDING_ITERATIONS
 
     def solved_master(self, given: Sequence[int]) -> PatternMaster | None:
         """Return a copy of a tier's pattern form that no thread changes, once it is nearly solved."""

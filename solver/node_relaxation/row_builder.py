@@ -77,6 +77,8 @@ class RowBuilder:
     gang_keys : dict
         For a class whose gang shares its rows with equal gangs, their topology key. `rounding` needs it to
         divide their pods among those gangs.
+    omitted_classes : set
+        The pod classes of the affinities that get no rows.
     supporters : dict
         For a class whose affinity needs another pending class on its node: that class, and the number of
         the mask of the nodes on which running pods suffice.
@@ -91,6 +93,7 @@ class RowBuilder:
             terms += costs
         self.upper: list[int] = model.class_size.tolist()
         self.denominators: dict[int, int] = {}
+        self.omitted_classes: set[int] = set()
         self.ceilings = list(ceilings(model))
         self.node_rules = [each for each in self.ceilings if model.keys.is_per_node(each.counter.key)]
         self.masks = possible_nodes(model, self.ceilings)

@@ -49,8 +49,8 @@ class Tactic:
     ----------
     exact_seconds : float
         If it uses CP-SAT, the time that a program should take. `sizes` adapt to that, by tier.
-    debt : float
-        Its time so far, each second divided by its weight at that time.
+    debts : dict
+        By tier: its time so far, each second divided by its weight at that time.
     """
 
     kind: Literal["subset", "racks", "dive", "slots"]
@@ -60,7 +60,7 @@ class Tactic:
     exact_seconds: float = 0.0
     sizes: dict[int, float] = field(default_factory=dict)
     seconds_per_node: float = 4e-3
-    debt: float = 0.0
+    debts: dict[int, float] = field(default_factory=lambda: defaultdict(float))
     recent_saving: float = 0.0
     recent_seconds: float = 1e-6
     # It starts as if it had gained once.
@@ -90,7 +90,7 @@ class Attempt(NamedTuple):
 
 
 class Portfolio:
-    """Chooses among some tactics. All tiers share their records, since they tend to be alike."""
+    """Chooses among some tactics. Tiers tend to be alike, so they share all records but the debts."""
 
     def __init__(self, tactics: Sequence[Tactic], random: np.random.Generator) -> None:
         self._tactics, self._random = tactics, random
@@ -99,7 +99,9 @@ class Portfolio:
     def choose(self, tier: int, seconds: float) -> Attempt:
         """Choose the tactic that has the least debt after one more program. A dive may take some seconds."""
         sizes = {each: each.usual_size(tier, seconds) for each in self._tactics}
-        tactic = min(sizes, key=lambda it: it.debt + sizes[it] * it.seconds_per_node / self._weight(it))
+        tactic = min(
+            sizes, key=lambda it: it.debts[tier] + sizes[it] * it.seconds_per_node / self._weight(it)
+        )
         is_whole = tactic.kind in {"dive", "slots"} and sizes[tactic] >= np.count_nonzero(tactic.pool)
         factor = 1 if is_whole else _SIZE_SPREAD ** self._random.uniform(-1, 1)
         exact_seconds = tactic.exact_seconds * (1 + self._stalls[tier] / _STALL_SECONDS)
@@ -123,7 +125,7 @@ class Portfolio:
         tactic.recent_seconds = _FADING * tactic.recent_seconds + seconds
         tactic.successes += min(saving, 1)
         tactic.seconds += seconds
-        tactic.debt += seconds / self._weight(tactic)
+        tactic.debts[attempt.tier] += seconds / self._weight(tactic)
         self._stalls[attempt.tier] = 0.0 if saving >= 1 else stall + seconds
 
     def _weight(self, tactic: Tactic) -> float:

@@ -169,6 +169,7 @@ def add_affinity_rows(builder: RowBuilder) -> None:
             builder.label("affinity", counter.carriers[0], key)
             builder.add_rows([0] * model.keys.sizes[key], key, (counter.carriers, 1), (matching, -n_carriers))
         else:
+            builder.omitted_classes |= classes
             continue
         # A class's row in `program` says only `placed + absent >= size`, so the LP could invent matching
         # pods. This row forbids that. It also keeps the class from being merged with another.

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ...models.lazy_dataclass import dataclass
-from ...runtime.deadline import Deadline
+from ...runtime.deadline import Deadline, peek_clock
 from .relaxation_methods import RelaxedMethod
 from .scheduler import search_lock_released
 
@@ -31,6 +31,9 @@ _PROGRAM_TURNS: Final = 4
 _GAINING_SHARE: Final = 0.2
 # The time to repair a program's solution, in sweeps of local search.
 _REPAIR_SWEEPS: Final = 0.5
+# A repair is random, so it is repeated while it has taken less than this share of the program's time.
+_REPAIRING_SHARE: Final = 0.5
+_MAX_REPAIRS: Final = 6
 # A solution at the same cost prepares a gain, and counts as this saving.
 _SIDEWAYS_SAVING: Final = 0.3
 # The factor on the weight of `Patterns` for a narrow gap.
@@ -98,11 +101,14 @@ class Patterns(RelaxedMethod):
     def _change_draft(self, tier: int, master: PatternMaster, seconds: float) -> bool:
         """Solve one program; return whether it has lowered the costs."""
         state, draft = self.state, self._draft(tier)
-        start = draft.assignment
+        start, begin = draft.assignment, peek_clock()
         hint, report = self._solve(master, draft, seconds, state.deadline.fraction(_PROGRAM_SHARE))
         saving = 0.0
         if hint is not None and self._problem.has_drafts:
-            saving = self._repair(tier, hint, start)
+            end = min(Deadline.after(_REPAIRING_SHARE * (peek_clock() - begin)), state.deadline)
+            for _ in range(_MAX_REPAIRS):
+                if (saving := self._repair(tier, hint, start)) or end.expired:
+                    break
         elif hint is not None and self._is_of_current_model(tier, draft):
             before = state.costs[: tier + 1]
             self._adopt(tier, hint)
@@ -170,4 +176,4 @@ class RackBranching(Patterns):
     def _solve(self, master: PatternMaster, draft: _Draft, seconds: float, end: Deadline) -> Change:
         changes, costs, plan = draft.relaxation.plan_changes, draft.costs, draft.assignment
         with search_lock_released():
-            return changes.move_gangs(master, costs, plan, end)
+            return changes.move_gangs(master, costs, plan, seconds, end)

@@ -50,6 +50,8 @@ _QUICK_SWEEPS: Final = 1.5
 _NARROW_GAP: Final = 0.06
 # The factor on the weight of column generation once its solution can guide plans.
 _SOLVED_WEIGHT: Final = 0.2
+# The same once it is solved, in a round: the final bounds can still raise its bound.
+_FUTILE_WEIGHT: Final = 0.02
 # Bounds go first only while the time left exceeds this share of the time spent on them.
 _URGENT_UNTIL: Final = 0.25
 # The linear form spends all the slack of the tiers above, so it is rounded only if their gaps are at most
@@ -90,8 +92,13 @@ class RelaxedMethod(Method):
         if (master := self._master(tier)) or (relaxation := self._problem.relaxation(tier)) is None:
             return master
         given = self._problem.costs(tier)[:-1]
-        is_slow = relaxation.iteration_seconds(given) > _QUICK_SWEEPS * self.state.sweep_seconds
-        return relaxation.guide(given) if is_slow and self._is_narrow(tier) else None
+        is_ready = relaxation.has_good_guide(given) or (self._is_slow(tier) and self._is_narrow(tier))
+        return relaxation.guide(given) if is_ready else None
+
+    def _is_slow(self, tier: int) -> bool:
+        """Whether an iteration of column generation takes long."""
+        seconds = self._relaxation(tier).iteration_seconds(self._problem.costs(tier)[:-1])
+        return seconds > _QUICK_SWEEPS * self.state.sweep_seconds
 
     def _is_narrow(self, tier: int) -> bool:
         """Whether the tier's gap is a small share of its cost."""
@@ -149,8 +156,13 @@ class ColumnGeneration(RelaxedMethod):
         return self._urgent and self._guide(tier) is None
 
     def weight(self, tier: int) -> float:
-        """Return less once the tier has a solution that can guide plans, since only its bound then gains."""
-        return self.time_weight * (_SOLVED_WEIGHT if self._guide(tier) else 1)
+        """Return less once its solution can guide plans, unless its bound may soon close the tier."""
+        if self._guide(tier) is None:
+            return self.time_weight
+        *given, cost = self._problem.costs(tier)
+        if not self._relaxation(tier).falls_short(given, cost):
+            return self.time_weight * (_SOLVED_WEIGHT if self._is_slow(tier) else 1)
+        return self.time_weight * (_FUTILE_WEIGHT if self._urgent and self._master(tier) else _SOLVED_WEIGHT)
 
     def first_budget(self, tier: int) -> float:
         """Return at least the time of an iteration."""

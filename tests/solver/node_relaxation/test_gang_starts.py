@@ -45,7 +45,7 @@ def test_members_of_a_gang_get_one_rack_and_the_plan_needs_fewer_victims(first_s
     changes = relaxation.plan_changes
     for _ in range(5):
         current = local.best.costs[: len(costs)]
-        if hint := changes.move_gangs(master, current, local.best.assignment, NEVER).hint:
+        if hint := changes.move_gangs(master, current, local.best.assignment, 1, NEVER).hint:
             for gang in (gang for gang in model.gangs.gangs if gang.key):
                 nodes = hint.nodes[model.items_of(gang.leaves[0].classes)]
                 assert len(np.unique(model.keys.domains[gang.key][nodes[nodes >= 0]])) <= 1
@@ -77,5 +77,5 @@ def test_branching_leaves_the_shared_master_unchanged(first_solution):
     local, relaxation, costs = first_solution
     master = relaxation.solved_master(costs[:-1])
     before = [each.copy() for each in (master.upper, master.row_limits, master.columns.pattern)]
-    relaxation.plan_changes.move_gangs(master, costs, local.best.assignment, NEVER)
+    relaxation.plan_changes.move_gangs(master, costs, local.best.assignment, 1, NEVER)
     assert all(map(np.array_equal, before, (master.upper, master.row_limits, master.columns.pattern)))
