@@ -32,10 +32,12 @@ _HALVING_DOUBT: Final = 32
 _MIN_WORTH_BELOW: Final = 0.15
 _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
 # A tier's patience as a share of the time left: if it is worth as much as all tiers below, and at most.
-_PATIENCE_SHARE: Final = 0.2
+_PATIENCE_SHARE: Final = 0.24
 _MAX_PATIENCE_SHARE: Final = 0.6
-# Late gains come mostly in tiers that have gained often. A tier with fewer gains than this has less patience.
+# Late gains come mostly in tiers that have gained often. A tier with fewer gains than this has less patience,
+# but that ends no stall before the second number times the least patience.
 _PROMISING_GAINS: Final = 3
+_LATE_STALL: Final = 4
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
 # factor.
@@ -169,9 +171,9 @@ class Focus:
         delays = {}
         for position, tier in enumerate(gaps):
             worth, worth_below = worths[position], sum(worths[position + 1 :])
-            promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
-            share = _PATIENCE_SHARE * promise * worth / (worth_below or worth)
-            patience = seconds * min(share, _MAX_PATIENCE_SHARE)
+            patience = seconds * min(_PATIENCE_SHARE * worth / (worth_below or worth), _MAX_PATIENCE_SHARE)
+            promise = (1 + self._gains[tier]) / (1 + _PROMISING_GAINS)
+            patience = min(patience, max(promise * patience, _LATE_STALL * self._min_patience))
             stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)
             delays[tier] = 0.0 if stall < max(patience, self._min_patience) else stall / sqrt(worth)
         return delays

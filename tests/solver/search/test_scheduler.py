@@ -355,3 +355,12 @@ def test_progress_shows_only_the_highest_open_tier():
     search.run(Idle)
     assert {tier for _, _, tier, _ in search.turns} == {1, 2}
     assert {report.tier for report in reports} == {search.names[1]}
+
+
+@pytest.mark.parametrize("n_gains, is_patient", [(0, False), (3, True)])
+def test_tier_that_has_gained_often_may_stall_for_longer(n_gains, is_patient):
+    focus = Focus(min_patience=1)
+    for _ in range(n_gains):
+        focus.record_gain(0)
+    focus.record((5,), seconds=20)
+    assert (focus.delays({0: 5}, (5,), seconds=100, running={})[0] == 0) == is_patient
