@@ -50,8 +50,6 @@ _QUICK_SWEEPS: Final = 1.5
 _NARROW_GAP: Final = 0.06
 # The factor on the weight of column generation once its solution can guide plans.
 _SOLVED_WEIGHT: Final = 0.2
-# The same once it is solved, in a round: the final bounds can still raise its bound.
-_FUTILE_WEIGHT: Final = 0.02
 # Bounds go first only while the time left exceeds this share of the time spent on them.
 _URGENT_UNTIL: Final = 0.25
 # The linear form spends all the slack of the tiers above, so it is rounded only if their gaps are at most
@@ -160,9 +158,8 @@ class ColumnGeneration(RelaxedMethod):
         if self._guide(tier) is None:
             return self.time_weight
         *given, cost = self._problem.costs(tier)
-        if not self._relaxation(tier).falls_short(given, cost):
-            return self.time_weight * (_SOLVED_WEIGHT if self._is_slow(tier) else 1)
-        return self.time_weight * (_FUTILE_WEIGHT if self._urgent and self._master(tier) else _SOLVED_WEIGHT)
+        may_close_soon = not (self._relaxation(tier).falls_short(given, cost) or self._is_slow(tier))
+        return self.time_weight * (1 if may_close_soon else _SOLVED_WEIGHT)
 
     def first_budget(self, tier: int) -> float:
         """Return at least the time of an iteration."""

@@ -39,8 +39,6 @@ _SHORTEST_TURN: Final = 0.3
 _TRIAL_SWEEPS: Final = 3
 _LONG_SWEEPS: Final = 3
 _ENDING_SWEEPS: Final = 1.5
-# A long turn may take this share of the remaining time while another tier has patience left.
-_LONG_TURN_SHARE: Final = 0.15
 # That end takes at most this share of the time limit.
 _ENDING_SHARE: Final = 0.2
 # The time is divided as if no more were left than this multiple of the time so far, plus some sweeps.
@@ -294,7 +292,7 @@ class _Scheduler:
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
             return None
-        _, tier, is_routine, _, rank, wanted_seconds = min(self._for_plans(bids, until_due, delays) or bids)
+        _, tier, is_routine, _, rank, wanted_seconds = min(self._for_plans(bids, until_due) or bids)
         # It gets all of the time, unless something else could use some.
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
@@ -328,9 +326,7 @@ class _Scheduler:
             gaps, state.costs, self.threads * min(state.deadline.at - now, planned), running
         )
 
-    def _for_plans(
-        self, bids: list[_Bid], until_due: dict[int, float], delays: dict[int, float]
-    ) -> list[_Bid]:
+    def _for_plans(self, bids: list[_Bid], until_due: dict[int, float]) -> list[_Bid]:
         """Return the bids that go before the others if the search puts plans first."""
         if not self._puts_plans_first:
             return bids
@@ -340,13 +336,6 @@ class _Scheduler:
         if min(until_due.values()) < sweep / 2:
             return [bid for bid in bids if self._methods[bid.rank].gives_plans]
         short = [bid for bid in bids if budget[bid] <= _LONG_SWEEPS * sweep]
-        patient = {tier for tier, delay in delays.items() if not delay}
-        longest = _LONG_TURN_SHARE * self._state.deadline.remaining
-        bids = [
-            bid
-            for bid in bids
-            if bid in short or bid.seconds <= longest or not bid.is_routine or patient <= {bid.tier}
-        ]
         is_long_next = bool(bids) and min(bids).is_routine and min(bids) not in short
         return [bid for bid in short if is_long_next and not bid.is_routine] or bids
 

@@ -320,7 +320,7 @@ class Long(Idle):
     name = "long"
 
     def first_budget(self, tier):
-        return 0.1 * LIMIT
+        return 0.2 * LIMIT
 
 
 @pytest.mark.parametrize("puts_plans_first, n_bounds", [(True, 3), (False, 1)])
@@ -328,18 +328,6 @@ def test_long_turn_waits_for_the_urgent_turns_of_all_tiers(puts_plans_first, n_b
     turns = FakeSearch(500, 500, 500).run(Long, FirstBound, puts_plans_first=puts_plans_first).turns
     expected = [*(("bounding", tier) for tier in range(n_bounds)), ("long", 0)]
     assert [turn[1:3] for turn in turns[: n_bounds + 1]] == expected
-
-
-def test_very_long_turn_waits_until_the_other_tiers_have_stalled():
-    class VeryLong(Long):
-        time_weight = 1e9
-
-        def first_budget(self, tier):
-            return 0.2 * LIMIT
-
-    turns = FakeSearch(500, 500, 500).run(Idle, VeryLong, puts_plans_first=True).turns
-    first_long = [turn[1] for turn in turns].index("long")
-    assert {turn[2] for turn in turns[:first_long]} >= {0, 1}
 
 
 def test_greedy_is_polled_before_each_turn():
