@@ -34,9 +34,9 @@ _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would ro
 # A tier's patience as a share of the time left: if it is worth as much as all tiers below, and at most.
 _PATIENCE_SHARE: Final = 0.24
 _MAX_PATIENCE_SHARE: Final = 0.6
-# Late gains come mostly in tiers that have gained often. A tier with fewer gains than this has less patience,
-# but that ends no stall before the second number times the least patience.
+# Late gains come mostly in tiers that have gained often. A tier with fewer gains than this has less patience.
 _PROMISING_GAINS: Final = 3
+# That reduction stops at this multiple of `min_patience`.
 _LATE_STALL: Final = 4
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest

@@ -109,8 +109,8 @@ class SpreadMinima:
         position, rows, amounts = unit_columns(variables[entries], types[entries]).entries(program)
         raises = (self._constraint[rows] < len(self.variables)) & (amounts < 0)
         rows_by_entry = group_by(position[raises], rows[raises], len(entries))
-        for position_, entry in enumerate(entries.tolist()):
-            own = [(row, self._constraint[row]) for row in rows_by_entry.at(position_)]
+        for number, entry in enumerate(entries.tolist()):
+            own = [(row, self._constraint[row]) for row in rows_by_entry.at(number)]
             counts[entry] = min([counts[entry], *(missing[row] + max(spare[c], 0) for row, c in own)])
             for row, constraint in own:
                 spare[constraint] -= max(counts[entry] - missing[row], 0)
