@@ -8,15 +8,18 @@ the arrays are passed by reference.
 import hashlib
 import inspect
 import pickle
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from functools import cache
 from types import FunctionType, ModuleType
 from typing import Any, Final
 
+from llvmlite import ir
 from numba import typeof, types
 from numba.core import cgutils, compiler
 from numba.core.registry import cpu_target
 from numba.core.typing.templates import AttributeTemplate, ConcreteTemplate, infer_global
+from numba.cpython import slicing
 from numba.extending import (
     infer_getattr,
     intrinsic,
@@ -178,6 +181,33 @@ def register_helpers(module: ModuleType) -> None:
             register_jitable(_nrt=False, error_model="numpy", forceinline=True)(function)
 
 
+def _wrap_index(builder: Any, index: Any, size: Any) -> Any:
+    """Generate the code that adds an array's size to a negative index, behind a branch that is seldom taken.
+
+    Numba computes that without a branch, which delays every access to an array.
+    """
+    before = builder.block
+    with builder.if_then(builder.icmp_signed("<", index, size.type(0)), likely=False):
+        # An empty assembly instruction keeps LLVM from removing the branch again.
+        identity = ir.FunctionType(index.type, [index.type])
+        wrapped = builder.asm(identity, "", "=r,0", [builder.add(index, size)], side_effect=False)
+        wrapping = builder.block
+    result = builder.phi(index.type)
+    result.add_incoming(index, before)
+    result.add_incoming(wrapped, wrapping)
+    return result
+
+
+@contextmanager
+def _branching_on_negative_indices() -> Iterator[None]:
+    """Use `_wrap_index` in a block. Numba compiles in one thread at a time, so no other code gets it."""
+    original, slicing.fix_index = slicing.fix_index, _wrap_index
+    try:
+        yield
+    finally:
+        slicing.fix_index = original
+
+
 def _register(function: FunctionType, library: Any) -> None:
     """Declare a function's signature to Numba, and compile it into `library` when it is first called."""
     *arguments, result = map(_type_of, function.__annotations__.values())
@@ -194,9 +224,10 @@ def _register(function: FunctionType, library: Any) -> None:
         flags.error_model = "numpy"  # no checks for division by zero
         flags.forceinline = function in _INLINED
         contexts = cpu_target.typing_context, cpu_target.target_context
-        return compiler.compile_extra(
-            *contexts, function, tuple(arguments), result, flags, {}, library
-        ).fndesc
+        with _branching_on_negative_indices():
+            return compiler.compile_extra(
+                *contexts, function, tuple(arguments), result, flags, {}, library
+            ).fndesc
 
     @lower_builtin(function, *arguments)
     def call(context: Any, builder: Any, signature: Any, values: Any) -> Any:

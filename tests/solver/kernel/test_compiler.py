@@ -231,3 +231,18 @@ def test_lack_of_memory_for_numba_is_an_error_instead_of_a_weaker_search(monkeyp
     assert compiler.load_kernel(compiler.search, NEVER, optional=True) is None
     with pytest.raises(KubestowError, match=r"^out of memory"):
         compiler.load_kernel(compiler.search, NEVER)
+
+
+def test_negative_indices_count_from_the_end_and_other_numba_code_is_left_alone():
+    import numba
+    import numpy as np
+    from numba.cpython import slicing
+
+    from kubestow.solver.kernel import numba_support
+
+    original = slicing.fix_index
+    with numba_support._branching_on_negative_indices():  # noqa: SLF001
+        element = numba.njit("int64(int64[:, :], int64, int64)")(lambda table, i, j: table[i, j])
+    table, indices = np.arange(6).reshape(2, 3), [(0, 0), (-1, 0), (1, -3), (-2, -1)]
+    assert [element(table, *each) for each in indices] == [table[each] for each in indices]
+    assert slicing.fix_index is original
