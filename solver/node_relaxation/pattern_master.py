@@ -144,6 +144,17 @@ class PatternMaster(Master):
         np.minimum.at(prices, blocks[saves], (priced - least[blocks])[saves])
         return prices[plan.block]
 
+    @cached_property
+    def node_values(self) -> FloatVector:
+        """What the new pods on one node of each type are worth at the dual values; 0 where capacity is ample.
+
+        Only a copy that no longer changes may ask for them.
+        """
+        used = self.columns.select(np.flatnonzero(self.columns.weight > _LIGHT))
+        used.pattern[used.pattern[:, PATTERN_VARIABLE] >= self._n_pending, PATTERN_COUNT] = 0
+        profits = np.maximum(-used.costs(self.program, self.prices), 0) * used.weight
+        return np.bincount(used.block, profits, len(self.multiplicity)) / np.maximum(self.multiplicity, 1)
+
     def _tier_costs(self, columns: Columns) -> FloatVector:
         return columns.costs(self.program, (np.arange(len(self.prices)) == self.tier).astype(float))
 
@@ -163,7 +174,8 @@ class PatternMaster(Master):
     def copy(self) -> PatternMaster:
         """Return a master that shares only the program with this one, so that another thread can use it."""
         other = copy(self)
-        vars(other).pop("_column_costs", None)
+        for name in ("_column_costs", "node_values"):
+            vars(other).pop(name, None)
         other.row_limits, other.multiplicity = self.row_limits.copy(), self.multiplicity.copy()
         other.columns = self.columns.select(np.arange(len(self.columns.block)))
         own: dict[str, Any] = {
@@ -181,6 +193,14 @@ class PatternMaster(Master):
         other.solve_restricted(1)
         other.prices[:] = other._arrays.multiplier[:] = self.prices  # noqa: SLF001
         other.price(effort, deadline)
+        return other
+
+    def with_solution_of(self, restricted: PatternMaster) -> PatternMaster:
+        """Return a copy with the columns and dual values of a restriction in which all nodes are free."""
+        other = self.copy()
+        other.columns, other.objective = restricted.columns, restricted.cost
+        other.prices[:] = other._arrays.multiplier[:] = restricted.prices  # noqa: SLF001
+        other.free_values[:] = restricted.free_values
         return other
 
     def restricted(
@@ -296,10 +316,14 @@ class PatternMaster(Master):
 
     def restrict_nodes(self, variables: Ints, types: Bools) -> None:
         """Let some pending variables use only some node types, one row of `types` each."""
-        program, columns = self.program, self.columns
-        region, allowed = program.region.copy(), np.concatenate((program.allowed, types))
-        region[variables] = len(program.allowed) + np.arange(len(variables))
-        self._arrays = self._arrays._replace(allowed=allowed, region=region)
+        program, columns, m = self.program, self.columns, self._arrays
+        others = np.setdiff1d(np.flatnonzero(m.region != program.region), variables)
+        region, allowed = (
+            program.region.copy(),
+            np.concatenate((program.allowed, m.allowed[m.region[others]], types)),
+        )
+        region[np.append(others, variables)] = np.arange(len(program.allowed), len(allowed))
+        self._arrays = m._replace(allowed=allowed, region=region)
         entries = np.flatnonzero(np.isin(columns.pattern[:, PATTERN_VARIABLE], variables))
         node_types = columns.node_type.repeat(columns.length)[entries]
         is_allowed = allowed[region[columns.pattern[entries, PATTERN_VARIABLE]], node_types]

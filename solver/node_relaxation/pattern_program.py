@@ -34,6 +34,10 @@ if TYPE_CHECKING:
 # The range of the first rounds of column generation, and their product with the free nodes.
 _SETTLING_ROUNDS: Final = (4, 10)
 _SETTLING_WORK: Final = 400
+# The rounds for a guide. They are repeated while the violation exceeds a share of the possible gain.
+_GUIDE_ROUNDS: Final = 6
+_GUIDE_TRIES: Final = 3
+_GUIDE_VIOLATION: Final = 0.1
 # The rounds that collect patterns for CP-SAT.
 _COLLECTING_ROUNDS: Final = 9
 # The rounds after each step of branching on the domains of gangs.
@@ -110,6 +114,33 @@ class PatternProgram:
             self.master.upper[: master.program.n_pending].copy(),
         )
 
+    def anchor_pods(self, min_price: float) -> None:
+        """Let the pods whose dual value exceeds a price use only the free nodes on which the plan has them.
+
+        A dive that moves such pods often ends with no node for one of them, which no gain makes up for.
+        """
+        master, program, freed = self.master, self.master.program, self._freed
+        prices = master.prices[program.first_class_row : program.first_capacity_row]
+        variables = np.flatnonzero((prices > min_price) & (master.upper[: program.n_pending] > 0))
+        placed, node_types = freed.pattern[:, 0], freed.node_type.repeat(freed.length)
+        is_anchored, types = np.isin(placed, variables), np.zeros((len(variables), program.n_types), np.bool_)
+        types[variables.searchsorted(placed[is_anchored]), node_types[is_anchored]] = True
+        master.restrict_nodes(variables, types)
+
+    def solve_at_plans_minima(self, deadline: Deadline) -> None:
+        """Solve the LP with each spread minimum as in the plan."""
+        master = self.master
+        self._keep_minima()
+        for _ in range(_GUIDE_TRIES):
+            self._generate(_GUIDE_ROUNDS, deadline)
+            if deadline.expired or master.violation < max(
+                _GUIDE_VIOLATION * (self._max_cost - master.cost), 1
+            ):
+                return
+
+    def _keep_minima(self) -> None:
+        self._minima.fix(self.master, self._rises, self.master.upper[self._minima.variables] > 0)
+
     def choose_domains(self, starts: GangStarts, deadline: Deadline) -> bool:
         """Fix the domain of each gang; return whether a cheaper solution may remain."""
 
@@ -122,7 +153,7 @@ class PatternProgram:
                     break
             return self._may_gain and master.violation < _BRANCH_VIOLATION and not deadline.expired
 
-        self._minima.fix(self.master, self._rises, self.master.upper[self._minima.variables] > 0)
+        self._keep_minima()
         return starts.branch(self.master, self._freed, self._fixed, solve, self._random)
 
     def solve(self, sizes: SlotSizes, max_nodes: int, seconds: float, deadline: Deadline) -> Columns | None:

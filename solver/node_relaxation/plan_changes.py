@@ -1,17 +1,18 @@
 """Choose the nodes of a plan that the next integer program may change, and the kind of that program.
 
-There are four kinds:
+There are five kinds:
 
 - a *subset* gives a few nodes to CP-SAT (`node_subsets`), which suits nodes that hold many pods;
 - *racks* does the same for whole domains of the nodes that serve mainly gangs;
 - a *dive* (`pattern_program`) handles more nodes, but not exactly, and keeps each gang in its domain;
+- an *anchored dive* also keeps the most valuable pods on their nodes, so it seldom loses in a higher tier;
 - *slots* is a dive whose last nodes CP-SAT chooses again.
 
 Dives take their nodes from one *pool*: those with shared devices, the others, or both. A `Portfolio` finds
 out what gains. `move_gangs` branches on the domains of gangs instead (`gang_starts`).
 
 A node's *waste* is the reduced cost of its pattern. The wastes of all nodes add up to most of the plan's gap,
-so programs prefer wasteful nodes.
+so programs prefer wasteful nodes, and then those whose capacity is scarce.
 """
 
 from __future__ import annotations
@@ -40,17 +41,23 @@ if TYPE_CHECKING:
     from .program import Program
 
 # The nodes at first, the weight and the seconds of each kind that uses CP-SAT.
-_SUBSET: Final = (6, 3.0, 0.025)
+_SUBSET: Final = (6, 2.0, 0.025)
 _RACKS: Final = (40, 2.0, 0.15)
 _SLOTS: Final = (100, 2.0, 0.8)
 # The nodes and the weight of each size of dive. The pools share those weights.
-_DIVES: Final = ((28, 1.0), (75, 1.0), (LARGE_DIVE, 1.5), (100_000, 1.0))
+_DIVES: Final = ((28, 1.0), (75, 2.0), (LARGE_DIVE, 1.5), (100_000, 1.0))
 # The same for the programs in which gangs choose their domains by branching.
-_BRANCHINGS: Final = ((100, 1.0), (300, 1.5), (100_000, 1.5))
+_BRANCHINGS: Final = ((100, 1.5), (300, 1.5), (100_000, 0.7))
+# Anchored dives have at least some nodes. They draw the least dual value of an anchored pod from a range.
+_MIN_ANCHORED_NODES: Final = 75
+_ANCHORING_PRICES: Final = (2.0, 15.0)
 # Up to this many nodes of other domains take the pods that those gangs displace.
 _MAX_OTHER_NODES: Final = 100
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
 _FREE_AT_RANDOM: Final = 0.3
+# That chance is multiplied by the node's value relative to the mean, up to a limit, plus the second number.
+_MAX_SCARCITY: Final = 2.0
+_AMPLE: Final = 0.1
 # The same for a node that does not suit the chosen pod of a subset's first node.
 _UNRELATED: Final = 1e-6
 # The same for an absent pod that the LP does not place, relative to one that it places.
@@ -81,8 +88,9 @@ class _PricedPlan:
 
     def weights(self, power: float = 1) -> FloatVector:
         """Return the chance that each node is freed."""
-        waste = self.waste**power
-        return np.asarray(waste / max(waste.mean(), 1e-9) + _FREE_AT_RANDOM)
+        waste, values = self.waste**power, self.master.node_values[self.master.program.type_of_node]
+        scarcity = np.minimum(values / max(values.mean(), 1e-9), _MAX_SCARCITY)
+        return np.asarray(waste / max(waste.mean(), 1e-9) + _FREE_AT_RANDOM * (scarcity + _AMPLE))
 
     @cached_property
     def pairs(self) -> Ints:
@@ -140,6 +148,8 @@ class PlanChanges:
             tactics.append(Tactic("slots", pool, size, weight / len(pools), seconds, seconds_per_node=0))
             for size, weight in _DIVES:
                 tactics.append(Tactic("dive", pool, size, weight / len(pools)))
+                if size >= min(_MIN_ANCHORED_NODES, pool.sum()):
+                    tactics.append(Tactic("anchored dive", pool, size, weight / len(pools)))
                 if size >= pool.sum():
                     break
         return tactics
@@ -245,8 +255,13 @@ class PlanChanges:
         program = PatternProgram(
             master, priced.patterns, is_free, max_cost, programs.minima, self._random, closed, starts
         )
+        if attempt.tactic.kind == "anchored dive":
+            program.anchor_pods(self._anchoring_price())
         solution = program.solve(programs.sizes, n_nodes, exact_seconds, deadline)
         return None if solution is None else from_patterns(self._model, master, solution, plan, is_free)
+
+    def _anchoring_price(self) -> float:
+        return float(np.exp(self._random.uniform(*np.log(_ANCHORING_PRICES))))
 
     def _without_rigid(self, nodes: Ints, priced: _PricedPlan, rigid: list[int]) -> tuple[Ints, list[int]]:
         """Return some nodes, usually without those of `rigid` pods, and then the variables of those pods."""
@@ -279,6 +294,8 @@ class PlanChanges:
         program = PatternProgram(
             master, priced.patterns, is_free, costs[-1] - 1, programs.minima, self._random, closed
         )
+        if self._random.integers(2):
+            program.anchor_pods(self._anchoring_price())
         may_gain = program.choose_domains(starts, deadline)
         solution = program.solve(programs.sizes, 0, 0, deadline) if may_gain else None
         self._branchings.resize(attempt, peek_clock() - start)

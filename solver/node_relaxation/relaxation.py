@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from .integer_programs import IntegerPrograms
     from .master import DualBound, Master
     from .plan_changes import PlanChanges
+    from .plan_guides import PlanGuides
 
 
 # Iterations without progress after which the linear form hands over to patterns, and those stop.
@@ -81,6 +82,8 @@ _LAG_ITERATIONS: Final = 12
 # With fewer node types, local search is as quick as rounding the linear form. Those with cards do not count,
 # since the linear form only adds up their cards, and repairing that takes longer than a search.
 _MIN_ROUNDED_TYPES: Final = 500
+# The linear form is tight if its objective is this share of a plan's cost.
+_TIGHT_SHARE: Final = 0.94
 
 
 @dataclass
@@ -231,7 +234,7 @@ class NodeRelaxation:
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():
                     self._capacity_prices[len(given)] = prices
-                    if np.count_nonzero(self.program.bins.n_cards == 0) >= _MIN_ROUNDED_TYPES:
+                    if self._has_many_types:
                         search.rounded = search.linear.rounded()
         return True
 
@@ -250,9 +253,9 @@ class NodeRelaxation:
         """Whether the pattern form has a solution so much below a cost that its bound will not reach that."""
         master = search.patterns if (search := self._searches.get(len(given))) else None
         step = int(self.program.tier_granularity[len(given) + 1])
-        return bool(
-            master and master.given == tuple(given) and master.objective < cost - step * (1 - _TOLERANCE)
-        )
+        if master is None or master.given != tuple(given):
+            return False
+        return master.objective + master.violation < cost - step * (1 - _TOLERANCE)
 
     def lags_behind(self, given: Sequence[int], cost: int) -> bool:
         """Whether a plan's gap has narrowed so far that the bound may account for much of the rest."""
@@ -265,6 +268,18 @@ class NodeRelaxation:
         return cost < search.first_cost and master.objective + master.violation > bound + _LAG * (
             cost - bound
         )
+
+    def has_small_pods(self, given: Sequence[int], cost: int) -> bool:
+        """Whether the linear form explains nearly all of a plan's cost, on many different nodes.
+
+        Patterns then add little to the bound, take long to generate, and lose more in a dive than remains.
+        """
+        search = self._searches.get(len(given))
+        return self._has_many_types and search is not None and search.linear.objective >= _TIGHT_SHARE * cost
+
+    @property
+    def _has_many_types(self) -> bool:
+        return bool(np.count_nonzero(self.program.bins.n_cards == 0) >= _MIN_ROUNDED_TYPES)
 
     def can_round(self, given: Sequence[int]) -> bool:
         """Whether a tier's linear form has a new solution in which capacity is scarce."""
@@ -313,6 +328,13 @@ class NodeRelaxation:
         from .plan_changes import PlanChanges
 
         return PlanChanges(self.integer_programs)
+
+    @cached_property
+    def plan_guides(self) -> PlanGuides:
+        """The masters that suit a plan better than a `guide` does."""
+        from .plan_guides import PlanGuides
+
+        return PlanGuides(self.integer_programs)
 
     def _new_master[Form: (LinearMaster, PatternMaster)](
         self, form: type[Form], given: Sequence[int], start: Assignment

@@ -53,13 +53,13 @@ class Tactic:
         By tier: its time so far, each second divided by its weight at that time.
     """
 
-    kind: Literal["subset", "racks", "dive", "slots"]
+    kind: Literal["subset", "racks", "dive", "anchored dive", "slots"]
     pool: Bools
     size: float
     weight: float
     exact_seconds: float = 0.0
     sizes: dict[int, float] = field(default_factory=dict)
-    seconds_per_node: float = 4e-3
+    seconds_per_node: float = 2.5e-3
     debts: dict[int, float] = field(default_factory=lambda: defaultdict(float))
     recent_saving: float = 0.0
     recent_seconds: float = 1e-6
@@ -102,7 +102,7 @@ class Portfolio:
         tactic = min(
             sizes, key=lambda it: it.debts[tier] + sizes[it] * it.seconds_per_node / self._weight(it)
         )
-        is_whole = tactic.kind in {"dive", "slots"} and sizes[tactic] >= np.count_nonzero(tactic.pool)
+        is_whole = tactic.kind not in {"subset", "racks"} and sizes[tactic] >= np.count_nonzero(tactic.pool)
         factor = 1 if is_whole else _SIZE_SPREAD ** self._random.uniform(-1, 1)
         exact_seconds = tactic.exact_seconds * (1 + self._stalls[tier] / _STALL_SECONDS)
         return Attempt(tactic, tier, sizes[tactic], max(round(sizes[tactic] * factor), 2), exact_seconds)

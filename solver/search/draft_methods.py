@@ -35,9 +35,11 @@ _REPAIR_SWEEPS: Final = 0.5
 _REPAIRING_SHARE: Final = 0.5
 _MAX_REPAIRS: Final = 6
 # A solution at the same cost prepares a gain, and counts as this saving.
-_SIDEWAYS_SAVING: Final = 0.3
+_SIDEWAYS_SAVING: Final = 0.05
 # The factor on the weight of `Patterns` for a narrow gap.
 _NARROW_WEIGHT: Final = 2.0
+# The same if pods are small.
+_SMALL_PODS_WEIGHT: Final = 0.3
 
 
 @dataclass
@@ -61,11 +63,19 @@ class Patterns(RelaxedMethod):
         self._drafts: dict[int, _Draft] = {}
 
     def applies(self, tier: int) -> bool:
-        """Whether the relaxation can guide plans in the tier."""
-        return self._guide(tier) is not None
+        """Whether the relaxation has dual values for the tier."""
+        return self._first_master(tier) is not None
+
+    def _first_master(self, tier: int) -> PatternMaster | None:
+        """Return the tier's guide, or else a pattern form from which the plan's guide can start."""
+        if (master := self._guide(tier)) or (relaxation := self._problem.relaxation(tier)) is None:
+            return master
+        return relaxation.guide(self._problem.costs(tier)[:-1]) if self._problem.has_drafts else None
 
     def weight(self, tier: int) -> float:
-        """Return more for a narrow gap, whose last units local search seldom closes."""
+        """Return more for a narrow gap, which local search seldom closes unless pods are small."""
+        if self._problem.has_drafts and self._has_small_pods(tier):
+            return self.time_weight * _SMALL_PODS_WEIGHT
         return self.time_weight * (_NARROW_WEIGHT if self._is_narrow(tier) else 1)
 
     def exclusion_key(self, tier: int) -> Hashable:
@@ -77,7 +87,9 @@ class Patterns(RelaxedMethod):
         state, budget, costs_above = self.state, deadline.remaining, self.state.costs[:tier]
         seconds = _PROGRAM_TURNS * budget
         latest = min(Deadline.after(seconds), state.deadline.fraction(_GAINING_SHARE))
-        while state.costs[:tier] == costs_above and (master := self._guide(tier)) and self._is_open(tier):
+        while (
+            state.costs[:tier] == costs_above and (master := self._first_master(tier)) and self._is_open(tier)
+        ):
             if self._change_draft(tier, master, seconds):
                 deadline = max(deadline, min(Deadline.after(budget), latest))
             if deadline.expired or state.deadline.expired:
@@ -153,7 +165,11 @@ class Patterns(RelaxedMethod):
     def _solve(self, master: PatternMaster, draft: _Draft, seconds: float, end: Deadline) -> Change:
         changes, problem = draft.relaxation.plan_changes, self._problem
         costs, plan, pinned = draft.costs, draft.assignment, problem.pinned_classes()
+        guides = draft.relaxation.plan_guides
+        needs_guide = problem.has_drafts and not draft.relaxation.has_small_pods(costs[:-1], costs[-1])
         with search_lock_released():
+            if needs_guide:
+                master = guides.guide(master, costs[-1], plan, min(end, Deadline.after(seconds)))
             return changes.improve(master, costs, plan, pinned, seconds, end, moves_waste=problem.has_drafts)
 
 

@@ -44,8 +44,6 @@ _CUT_TURNS: Final = 3
 # An iteration of column generation gives no bound if it is cut short, so it may take this share of the
 # search's remaining time.
 _ITERATION_SHARE: Final = 0.3
-# An iteration is quick if it takes at most this many sweeps of local search.
-_QUICK_SWEEPS: Final = 1.5
 # A gap is narrow up to this share of the cost.
 _NARROW_GAP: Final = 0.06
 # The factor on the weight of column generation once its solution can guide plans.
@@ -85,18 +83,17 @@ class RelaxedMethod(Method):
     def _guide(self, tier: int) -> PatternMaster | None:
         """Return the tier's pattern form, once it can guide plans.
 
-        If the gap is narrow, its dual values are good long before it is solved, which may be slow.
+        If pods are small, its dual values are good from the start, and solving it is slow.
         """
         if (master := self._master(tier)) or (relaxation := self._problem.relaxation(tier)) is None:
             return master
         given = self._problem.costs(tier)[:-1]
-        is_ready = relaxation.has_good_guide(given) or (self._is_slow(tier) and self._is_narrow(tier))
+        is_ready = relaxation.has_good_guide(given) or self._has_small_pods(tier)
         return relaxation.guide(given) if is_ready else None
 
-    def _is_slow(self, tier: int) -> bool:
-        """Whether an iteration of column generation takes long."""
-        seconds = self._relaxation(tier).iteration_seconds(self._problem.costs(tier)[:-1])
-        return seconds > _QUICK_SWEEPS * self.state.sweep_seconds
+    def _has_small_pods(self, tier: int) -> bool:
+        *given, cost = self._problem.costs(tier)
+        return self._relaxation(tier).has_small_pods(given, cost)
 
     def _is_narrow(self, tier: int) -> bool:
         """Whether the tier's gap is a small share of its cost."""
@@ -158,7 +155,7 @@ class ColumnGeneration(RelaxedMethod):
         if self._guide(tier) is None:
             return self.time_weight
         *given, cost = self._problem.costs(tier)
-        may_close_soon = not (self._relaxation(tier).falls_short(given, cost) or self._is_slow(tier))
+        may_close_soon = not (self._relaxation(tier).falls_short(given, cost) or self._has_small_pods(tier))
         return self.time_weight * (1 if may_close_soon else _SOLVED_WEIGHT)
 
     def first_budget(self, tier: int) -> float:

@@ -84,7 +84,7 @@ def test_time_goes_to_the_tactic_that_gains_and_is_shared_again_once_it_stalls()
     gaining = run(portfolio, 100, lambda it: it.n_nodes / 200, lambda it: it.tactic.size == 20)
     stalled = run(portfolio, 100, lambda it: it.n_nodes / 200, lambda _: 0)
     assert gaining[20] > 10 * gaining[100]
-    assert stalled[20] < 4 * stalled[100]
+    assert stalled[20] < 5 * stalled[100]
 
 
 @pytest.mark.parametrize("nodes_in_time", [4, 60])

@@ -81,6 +81,37 @@ def test_dive_keeps_the_pods_that_other_zones_need_for_the_minimum():
     assert patterns.pattern[:, 1].tolist() == [2, 1]  # one is left for the third zone
 
 
+def test_guide_for_a_plan_knows_that_minima_rise_in_whole_pods():
+    running = [WEB.named(f"{zone}{k}").on(zone) for zone in "abc" for k in range(2)]
+    urgent = pod("urgent").req(cpu="1").priority(20).select(zone="a")
+    searched = Searched(*zones(2, 8, 8), *running, urgent, REPLICA.times(6))
+    guides, relaxed = searched.relaxation.plan_guides, searched.master
+    # For a worse plan it promises the real optimum. For that optimum it has nothing to offer.
+    guide = guides.guide(relaxed, 7, searched.plan, NEVER)
+    assert (round(relaxed.objective), round(guide.objective)) == (4, 6)
+    assert guides.guide(relaxed, 6, searched.plan, NEVER) is relaxed
+
+
+@pytest.mark.parametrize("min_price, stays", [(0.1, True), (1e6, False)])
+def test_anchored_pods_keep_their_nodes(min_price, stays):
+    valuable = pod("valuable").req(cpu="2").priority(20)
+    nodes = [node(f"n{k}", cpu=str(3 + k)) for k in range(4)]
+    searched = Searched(*nodes, valuable, WEB.times(30))
+    variable = np.flatnonzero(searched.master.program.priority == 20)[0]
+    (host,) = searched.patterns.node_type.repeat(searched.patterns.length)[
+        searched.patterns.pattern[:, 0] == variable
+    ]
+    random = np.random.default_rng(0)
+    program = PatternProgram(
+        searched.master, searched.patterns, searched.patterns.block >= 0, 99, searched.minima, random
+    )
+    program.anchor_pods(min_price)
+    program.solve_at_plans_minima(NEVER)
+    arrays = program.master._arrays  # noqa: SLF001
+    types = np.flatnonzero(arrays.allowed[arrays.region[variable]])
+    assert types.tolist() == ([host] if stays else [0, 1, 2, 3])
+
+
 def test_gangs_count_on_no_further_victim_of_a_higher_tier():
     victims = [pod(name).req(cpu="1").priority(10).on(name) for name in "abc"]
     urgent = pod("urgent").req(cpu="2").priority(20)
