@@ -28,16 +28,15 @@ _NEARLY_CLOSED_GAP: Final = 0.02
 
 # A gain in the next open tier is worth half as much as one in a tier whose gap times its gains is this. A
 # plan is more likely to be optimal in a tier if the gap is narrow, or if it got there in few steps.
-_HALVING_DOUBT: Final = 32
+_HALVING_DOUBT: Final = 24
 _MIN_WORTH_BELOW: Final = 0.15
 _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
-# A tier's patience as a share of the time left: if it is worth as much as all tiers below, and at most.
-_PATIENCE_SHARE: Final = 0.24
-_MAX_PATIENCE_SHARE: Final = 0.6
+# The patience of all open tiers together, as a share of the time left. They divide it by their worth.
+_PATIENCE_SHARE: Final = 0.65
 # Late gains come mostly in tiers that have gained often. A tier with fewer gains than this has less patience.
 _PROMISING_GAINS: Final = 3
 # That reduction stops at this multiple of `min_patience`.
-_LATE_STALL: Final = 4
+_LATE_STALL: Final = 3
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
 # factor.
@@ -161,19 +160,19 @@ class Focus:
     def delays(
         self, gaps: Mapping[int, int], costs: tuple[int, ...], seconds: float, running: Mapping[int, float]
     ) -> dict[int, float]:
-        """Return a number for each tier of some `gaps`: 0 within its patience, and else the less, the sooner.
+        """Return a number for each tier of some `gaps`: minus its patience left, or else less if sooner.
 
         `seconds` is the time left of all threads together, and `running` that of each tier's running turns.
         """
         doubts = (gap * max(self._gains[tier], 1) for tier, gap in gaps.items())
-        factors = (max(1 / (1 + sqrt(doubt / _HALVING_DOUBT)), _MIN_WORTH_BELOW) for doubt in doubts)
+        factors = (max(1 / (1 + doubt / _HALVING_DOUBT), _MIN_WORTH_BELOW) for doubt in doubts)
         worths = [max(worth, _MIN_WORTH) for worth in accumulate(factors, mul, initial=1.0)][:-1]
-        delays = {}
-        for position, tier in enumerate(gaps):
-            worth, worth_below = worths[position], sum(worths[position + 1 :])
-            patience = seconds * min(_PATIENCE_SHARE * worth / (worth_below or worth), _MAX_PATIENCE_SHARE)
-            promise = (1 + self._gains[tier]) / (1 + _PROMISING_GAINS)
+        delays, total_worth = {}, sum(worths)
+        for tier, worth in zip(gaps, worths, strict=True):
+            patience = seconds * _PATIENCE_SHARE * worth / total_worth
+            promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
             patience = min(patience, max(promise * patience, _LATE_STALL * self._min_patience))
             stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)
-            delays[tier] = 0.0 if stall < max(patience, self._min_patience) else stall / sqrt(worth)
+            overrun = stall - max(patience, self._min_patience)
+            delays[tier] = overrun if overrun < 0 else stall / sqrt(promise * worth)
         return delays

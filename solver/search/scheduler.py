@@ -282,12 +282,12 @@ class _Scheduler:
         self._exhausted = (set(self._open_tiers) if is_main else self._exhausted) - workable
         tiers = {tier: gaps[tier] for tier in self._open_tiers if tier not in self._exhausted}
         seconds, sweep = self._state.deadline.at - now, self._state.sweep_seconds
-        until_due, delays = self._until_due(tiers, seconds), self._delays(tiers, now)
+        until_due, delays = self._until_due(tiers, seconds, is_main=is_main), self._delays(tiers, now)
         bids = []
         for rank, tier in pairs:
             if (method := self._methods[rank]) not in self._failed:
                 with self._guarded(method):
-                    delay = 0.0 if self._is_awaited(method, tier) else delays.get(tier, inf)
+                    delay = 0.0 if self._is_awaited(method, tier) else max(delays.get(tier, inf), 0.0)
                     bids.append(self._bid(rank, tier, (until_due[tier] < sweep / 2, delay), is_main=is_main))
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
@@ -297,6 +297,8 @@ class _Scheduler:
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
         method, seconds = self._methods[rank], min(seconds, max(until_due[tier], sweep))
+        if self._puts_plans_first and len(tiers) > 1 and (patience := -delays.get(tier, 0.0)) > 0:
+            seconds = min(seconds, max(patience / self.threads, method.first_budget(tier), 2 * sweep))
         is_stalling = method.gives_plans or (self._puts_plans_first and is_routine)
         return _Turn(method, tier, costs[:tier], seconds, now, is_stalling)
 
@@ -307,9 +309,12 @@ class _Scheduler:
             method.gives_plans and is_short and not self._accounts[method, tier].turns
         )
 
-    def _until_due(self, tiers: Collection[int], seconds: float) -> dict[int, float]:
-        """Return for each open tier how many of the `seconds` left it may use. Those below need the rest."""
-        if not self._puts_plans_first:
+    def _until_due(self, tiers: Collection[int], seconds: float, *, is_main: bool) -> dict[int, float]:
+        """Return for each open tier how many of the `seconds` left it may use. Those below need the rest.
+
+        Only the main thread sees to that, since threads on different tiers undo each other's work.
+        """
+        if not (self._puts_plans_first and is_main):
             return dict.fromkeys(self._open_tiers, inf)
         most = _ENDING_SHARE * self._state.options.time_limit / max(len(tiers), 1)
         ending = min(_ENDING_SWEEPS * self._state.sweep_seconds, most)
@@ -358,7 +363,7 @@ class _Scheduler:
         method = self._methods[rank]
         account, budget = self._accounts[method, tier], method.first_budget(tier)
         # Tiers tend to be alike.
-        weight = method.weight(tier) * success_rate([self._accounts[method, k] for k in range(tier)])
+        weight = method.weight(tier) * success_rate([self._accounts[method, k] for k in range(tier + 1)])
         is_urgent = is_main and method.is_urgent(tier)
         # A method that is not concurrent stops all threads, and one that is running uses some already.
         n_running = sum(turn.method is method and turn.tier == tier for turn in self._running)

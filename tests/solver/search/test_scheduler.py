@@ -219,7 +219,7 @@ def patience(gaps, seconds, n_gains=0):
     for _ in range(n_gains):
         focus.record_gain(0)
     for stall in range(1_000):
-        if focus.delays(gaps, (9,) * len(gaps), seconds, {})[0]:
+        if focus.delays(gaps, (9,) * len(gaps), seconds, {})[0] >= 0:
             return stall
         focus.record((9,), seconds=1)
     return None
@@ -270,7 +270,17 @@ def test_the_focus_ranks_hundreds_of_open_tiers():
 
 
 def test_running_turns_count_towards_a_stall():
-    assert Focus(min_patience=1).delays({0: 1, 1: 1}, (9, 9), 10, {0: 5.0}) == {0: 5.0, 1: 0.0}
+    delays = Focus(min_patience=1).delays({0: 1, 1: 1}, (9, 9), 10, {0: 5.0})
+    assert delays[0] > 0 > delays[1]
+
+
+def test_open_tiers_share_less_patience_than_the_time_left():
+    focus = Focus(min_patience=1)
+    for tier in [*range(8)] * 3:
+        focus.record_gain(tier)
+    patiences = [-delay for delay in focus.delays(dict.fromkeys(range(8), 1), (9,) * 8, 100, {}).values()]
+    assert patiences == sorted(patiences, reverse=True)
+    assert 50 < sum(patiences) < 100
 
 
 def test_of_two_equally_stalled_tiers_the_higher_goes_first():
@@ -351,4 +361,4 @@ def test_tier_that_has_gained_often_may_stall_for_longer(n_gains, is_patient):
     for _ in range(n_gains):
         focus.record_gain(0)
     focus.record((5,), seconds=20)
-    assert (focus.delays({0: 5}, (5,), seconds=100, running={})[0] == 0) == is_patient
+    assert (focus.delays({0: 5}, (5,), seconds=100, running={})[0] < 0) == is_patient
