@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import accumulate
-from math import sqrt
+from math import inf, sqrt
 from operator import mul
 from typing import TYPE_CHECKING, Final
 
@@ -66,7 +66,7 @@ class Account:
     budget_multiplier : float
         The next turn's budget, as a multiple of the first.
     weight_halvings : int
-        The number of turns since the last gain, up to `_MAX_HALVINGS`.
+        The number of turns since the last gain, up to `_MAX_HALVINGS`. A long turn may count as several.
     turns, gains : int
         The number of all turns, and of those with a gain.
     gain_rate : float
@@ -107,8 +107,13 @@ class Account:
         boost = min(1 + _BOOST * self.gain_rate * first_budget, _MAX_BOOST)
         return seconds_after_turn * 2.0**self.weight_halvings / (weight * boost)
 
-    def record(self, seconds: float, *, saving: int = 0, has_raised_bound: bool = False) -> None:
-        """Record a turn, by how much it has lowered the tier's cost, and whether it has raised its bound."""
+    def record(
+        self, seconds: float, *, saving: int = 0, has_raised_bound: bool = False, short_turn: float = inf
+    ) -> None:
+        """Record a turn, by how much it has lowered the tier's cost, and whether it has raised its bound.
+
+        A failure counts as many turns as a method needs to double its budget from a `short_turn` to as long.
+        """
         has_gained = saving > 0 or has_raised_bound
         self.spent += seconds
         self.turns += 1
@@ -117,7 +122,8 @@ class Account:
         self.gain_rate = self.gain_rate / 2 if is_first_failure else saving / max(seconds, 1e-6)
         self.peak_rate = max(self.peak_rate, self.gain_rate)
         self.budget_multiplier *= 1 if self.gain_rate else 2
-        self.weight_halvings = 0 if has_gained else min(self.weight_halvings + 1, _MAX_HALVINGS)
+        halvings = max(self.weight_halvings + 1, int(seconds / short_turn).bit_length())
+        self.weight_halvings = 0 if has_gained else min(halvings, _MAX_HALVINGS)
 
 
 def success_rate(accounts: Sequence[Account]) -> float:

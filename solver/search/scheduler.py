@@ -39,7 +39,9 @@ _SHORTEST_TURN: Final = 0.3
 _TRIAL_SWEEPS: Final = 3
 _LONG_SWEEPS: Final = 3
 _ENDING_SWEEPS: Final = 1.5
-# That end takes at most this share of the time limit.
+# If plans go first, a turn without a gain counts as several if it is longer than this (`Account.record`).
+_SHORT_SWEEPS: Final = 1.5
+# The end takes at most this share of the time limit.
 _ENDING_SHARE: Final = 0.2
 # The time is divided as if no more were left than this multiple of the time so far, plus some sweeps.
 _PLANNING_RATIO: Final = 3
@@ -399,7 +401,8 @@ class _Scheduler:
             gap - state.gaps()[turn.tier] - (costs_before[-1] - state.costs[turn.tier]) if tally.bounds else 0
         )
         is_notable = rise >= _NOTABLE_RISE * gap if self._puts_plans_first else tally.bounds > 0
-        account.record(seconds, saving=saving, has_raised_bound=is_notable)
+        short_turn = _SHORT_SWEEPS * state.sweep_seconds if self._puts_plans_first else inf
+        account.record(seconds, saving=saving, has_raised_bound=is_notable, short_turn=short_turn)
         if saving:
             self._focus.record_gain(turn.tier)
         if has_prepared:

@@ -291,6 +291,14 @@ def test_of_two_equally_stalled_tiers_the_higher_goes_first():
     assert 0 < delays[0] < delays[1]
 
 
+def test_one_long_failure_costs_as_much_weight_as_the_short_ones_that_lead_up_to_it():
+    at_once, doubling = Account(), Account()
+    at_once.record(8, short_turn=1)
+    for seconds in (1, 2, 4, 8):
+        doubling.record(seconds, short_turn=1)
+    assert at_once.weight_halvings == doubling.weight_halvings == 4
+
+
 def test_a_change_above_a_tier_forgives_its_idle_turns():
     """Turns without a gain raise a method's debt, and the lowest debt gets the next turn."""
     account = Account()
