@@ -392,8 +392,9 @@ class NodeRelaxation:
         search.iterations += 1
         estimate = dual_bound.value(master.given) + master.knapsack_gap
         estimate_has_risen = estimate > search.estimate + _MIN_GAIN + _MIN_RELATIVE_GAIN * abs(estimate)
-        is_far_from_feasible = master.violation > 1  # more than one unit of the tier; it has not stalled yet
-        search.idle = 0 if estimate_has_risen or is_far_from_feasible else search.idle + 1
+        # A master has not stalled while it is far from feasible. The linear form may never get within a unit.
+        min_violation = 1 if search.patterns else max(_FIRST_BOUND * estimate, 1)
+        search.idle = 0 if estimate_has_risen or master.violation > min_violation else search.idle + 1
         search.estimate = max(search.estimate, estimate)
         self._keep(dual_bound, master.given)
         possible_gain = estimate - self.bound(master.given)
