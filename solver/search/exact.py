@@ -82,8 +82,10 @@ class ModelMethod(Method):
         state = self.state
         if state.too_large or not state.is_encoded(state.names[tier]):
             return False
-        is_huge = state.estimated_variables > state.params.huge_model
-        return not (is_huge and (self._is_searched_locally(tier) or self._would_delay_local_search(tier)))
+        is_local, would_delay = self._is_searched_locally(tier), self._would_delay_local_search(tier)
+        if state.estimated_variables > state.params.huge_model:
+            return not (is_local or would_delay)
+        return not (state.is_large and is_local and would_delay)
 
     def _would_delay_local_search(self, tier: int) -> bool:
         """Whether building the model would stop all threads while a tier above has a wide gap.

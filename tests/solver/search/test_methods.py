@@ -95,15 +95,16 @@ def test_cp_sat_does_not_search_a_huge_model(monkeypatch):
 
 
 @pytest.mark.parametrize("bound, applies", [(6, False), (5, True)])
-def test_huge_model_is_not_built_for_a_tier_below_a_wide_gap(monkeypatch, bound, applies):
-    set_search_parameters(monkeypatch, small_model=0, huge_model=0)
+@pytest.mark.parametrize("huge_model, is_local", [(0, False), (60_000, True)])
+def test_model_is_not_built_for_a_tier_below_a_wide_gap(monkeypatch, huge_model, is_local, bound, applies):
+    set_search_parameters(monkeypatch, small_model=0, huge_model=huge_model)
     monkeypatch.setattr(exact, "_FEW_NODES", 0)
     problem = build_problem(build_cluster(CROWDED))
     state = RoundSearch(problem, replace(OPTIONS, prefer="pack")).state
     state.offer(apply_and_fill(problem, ()).outcome)
     state.add_bound(SCHEDULED, bound, (), Source.CP_SAT)
     state.refresh_costs()
-    method = Neighbourhoods(state, is_searched_locally=lambda tier: tier == 0)
+    method = Neighbourhoods(state, is_searched_locally=lambda tier: is_local or tier == 0)
     assert method.applies(len(state.names) - 1) == applies
 
 
