@@ -39,10 +39,12 @@ _SHORTEST_TURN: Final = 0.3
 _TRIAL_SWEEPS: Final = 3
 _LONG_SWEEPS: Final = 3
 _ENDING_SWEEPS: Final = 1.5
+# That end takes at most this share of the search's time.
+_ENDING_SHARE: Final = 0.2
 # If plans go first, a turn without a gain counts as several if it is longer than this (`Account.record`).
 _SHORT_SWEEPS: Final = 1.5
-# The end takes at most this share of the time limit.
-_ENDING_SHARE: Final = 0.2
+# Other tiers wait at most this long for a method that prepares a stalled one.
+_PREPARING_SWEEPS: Final = 24
 # The time is divided as if no more were left than this multiple of the time so far, plus some sweeps.
 _PLANNING_RATIO: Final = 3
 _PLANNING_SWEEPS: Final = 40
@@ -89,7 +91,7 @@ class Method(ABC):
         return False
 
     def prepares(self, tier: int) -> bool:
-        """Whether other methods wait for its work on a tier, which then goes on even if the tier stalls."""
+        """Whether other methods wait for its work on a tier, which then goes on for a while if it stalls."""
         return False
 
     def weight(self, tier: int) -> float:
@@ -306,10 +308,10 @@ class _Scheduler:
 
     def _is_awaited(self, method: Method, tier: int) -> bool:
         """Whether a method may take a turn on a stalled tier: to prepare others, or a short first one."""
-        is_short = method.first_budget(tier) <= _LONG_SWEEPS * self._state.sweep_seconds
-        return method.prepares(tier) or (
-            method.gives_plans and is_short and not self._accounts[method, tier].turns
-        )
+        account, sweep = self._accounts[method, tier], self._state.sweep_seconds
+        is_short = method.first_budget(tier) <= _LONG_SWEEPS * sweep
+        may_prepare = account.spent < _PREPARING_SWEEPS * sweep and method.prepares(tier)
+        return may_prepare or (method.gives_plans and is_short and not account.turns)
 
     def _until_due(self, tiers: Collection[int], seconds: float, *, is_main: bool) -> dict[int, float]:
         """Return for each open tier how many of the `seconds` left it may use. Those below need the rest.
@@ -318,7 +320,7 @@ class _Scheduler:
         """
         if not (self._puts_plans_first and is_main):
             return dict.fromkeys(self._open_tiers, inf)
-        most = _ENDING_SHARE * self._state.options.time_limit / max(len(tiers), 1)
+        most = _ENDING_SHARE * (self._state.deadline.at - self._state.start) / max(len(tiers), 1)
         ending = min(_ENDING_SWEEPS * self._state.sweep_seconds, most)
         return {tier: seconds - ending * sum(k > tier for k in tiers) for tier in self._open_tiers}
 

@@ -250,18 +250,31 @@ def test_the_focus_returns_to_a_tier_after_a_gain_in_it_or_above(costs, is_delay
 def test_a_stalled_tier_waits_for_a_method_that_prepares_another():
     class Preparing(Bounding):
         def prepares(self, tier):
-            return tier == 0 and self.state.seconds()[self.name] < LIMIT / 3
+            return tier == 0 and self.state.seconds()[self.name] < LIMIT / 20
 
         def applies(self, tier):
             return self.prepares(tier)
 
     class Prepared(Closing):
         def applies(self, tier):
-            return tier == 0 and self.state.seconds()["bounding"] >= LIMIT / 3
+            return tier == 0 and self.state.seconds()["bounding"] >= LIMIT / 20
 
     turns = FakeSearch(1, 500, 500).run(Idle, Preparing, Prepared, puts_plans_first=True).turns
     names = [name for _, name, _, _ in turns]
     assert {tier for _, _, tier, _ in turns[: names.index("closing")]} == {0}
+
+
+def test_preparation_that_never_ends_leaves_most_of_the_time_to_the_tier_above():
+    class Preparing(Idle):
+        name, gives_plans = "preparing", False
+
+        def applies(self, tier):
+            return tier == 1
+
+        prepares = applies
+
+    seconds = FakeSearch(500, 500, 0).run(Idle, Preparing, puts_plans_first=True).seconds()
+    assert seconds[0] > LIMIT / 2
 
 
 def test_the_focus_ranks_hundreds_of_open_tiers():
