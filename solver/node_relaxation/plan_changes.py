@@ -148,7 +148,7 @@ class PlanChanges:
             tactics.append(Tactic("slots", pool, size, weight / len(pools), seconds, seconds_per_node=0))
             for size, weight in _DIVES:
                 tactics.append(Tactic("dive", pool, size, weight / len(pools)))
-                if size >= min(_MIN_ANCHORED_NODES, pool.sum()):
+                if size >= min(_MIN_ANCHORED_NODES, int(pool.sum())):
                     tactics.append(Tactic("anchored dive", pool, size, weight / len(pools)))
                 if size >= pool.sum():
                     break
