@@ -1,8 +1,10 @@
 """Put a set of bindings and evictions in an order in which every step passes the framework's filters.
 
-If the greedy order gets stuck, a depth-first search over the order-sensitive components finds an order,
-proves a conflict, or stops at its limit. A *component* is a set of pods and victims whose filters depend on
-each other (`components`). A *conflict* is a component whose steps have no valid order. Source: docs/model.md.
+If the greedy and the even order get stuck, a depth-first search over the order-sensitive components finds an
+order, proves a conflict, or stops at its limit. A *component* is a set of pods and victims whose filters
+depend on each other (`components`). A *conflict* is a component whose steps have no valid order.
+
+Source: docs/model.md.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from ...outcomes.depth_first import DfsResult, Verdict
 from ..model.solution import EMPTY, Component
 from .context import GangTracker, OrderContext
 from .deferring import apply_with_retries
+from .even_order import even_order
 from .greedy_order import GreedyOrder
 
 if TYPE_CHECKING:
@@ -63,6 +66,8 @@ class Sequencer:
         greedy = GreedyOrder(self.context, assignment)
         if greedy.run():
             return OrderResult(tuple(greedy.moves))
+        if (evenly := even_order(self.context, assignment, deadline)) is not None:
+            return OrderResult(tuple(evenly))
         # Evict the victims outside all components, order each component, and bind the other pods last.
         # `moves` starts with the deallocations and evictions that lead to the state `base`. Components do not
         # affect each other, so each is searched from that same state, and its steps are appended.
