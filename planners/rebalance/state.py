@@ -117,12 +117,13 @@ class MoveState(PlannerState):
             self.record_improvement(improved=True)
         return value
 
-    def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
+    def decode(self, solution: Solution, names: Sequence[str], ordering: Deadline = NEVER) -> Decoded:
         """Turn a CP-SAT solution into a plan and offer it; return how the plan compares in the tiers `names`.
 
         If the solution's moves are proven to have no valid order, a no-good cut excludes it from the model.
         """
-        decoded = decode(self.problem, solution, min(self.deadline, Deadline.after(self._order_seconds)))
+        ordering = min(ordering, self.deadline, Deadline.after(self._order_seconds))
+        decoded = decode(self.problem, solution, ordering)
         value = self.offer(*outcome_of(self.problem, decoded.moves))
         if decoded.verdict is Verdict.LIMIT_REACHED:
             return Decoded.FELL_SHORT

@@ -280,6 +280,8 @@ class RoundModel:
         cpsat.set_hint(model, self.values)
         solver = self.new_solver(seconds)
         solver.parameters.num_workers = workers or self.options.workers
+        if workers == 1:  # the LP also gets conditional rows, such as those of a zone that exceeds maxSkew
+            solver.parameters.linearization_level = 2
 
         def report(best: cpsat.Incumbent) -> None:
             listener(objective.first_value(best.objective_value), objective.first_bound(best.bound))

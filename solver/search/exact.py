@@ -13,6 +13,7 @@ from __future__ import annotations
 from contextlib import closing
 from functools import cached_property
 from itertools import takewhile
+from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
@@ -20,7 +21,7 @@ from ...models.errors import KubestowError
 from ...models.search_methods import LOCAL_SEARCH, option_name
 from ...outcomes.bound import Source
 from ...outcomes.measures.custom_tiers import custom_tiers
-from ...runtime.deadline import monotonic
+from ...runtime.deadline import Deadline, monotonic
 from ...runtime.interrupts import run_interruptibly
 from ..backends.lp import new_interrupter
 from ..bounds.lp_relaxation import lp_bound
@@ -35,7 +36,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...framework.index.cluster import Cluster
-    from ...runtime.deadline import Deadline
     from ..lns.search import LargeNeighbourhoodSearch
     from ..options import SolveOptions
     from .state import SearchState
@@ -44,6 +44,8 @@ if TYPE_CHECKING:
 SECONDS_PER_DECISION: Final = 1e-4
 # Share of the time for the first search of a small model, which has one worker and so is repeatable.
 _FIRST_SHARE: Final = 0.1
+# Seconds in which that search looks for an order of a solution. Local search often finds a plan sooner.
+_FIRST_ORDER_SECONDS: Final = 0.3
 # Share of the time limit, and the most seconds, that are kept for ordering the last solution.
 _ORDER_SHARE: Final = 0.08
 _ORDER_SECONDS: Final = 5.0
@@ -163,7 +165,8 @@ class WholeModel(ModelMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Search the tier, with as many of those below as fit in one objective."""
         state = self.state
-        workers = 1 if self.is_urgent(tier) else 0  # 0 means all; one worker makes the first plan repeatable
+        is_first = self.is_urgent(tier)
+        workers = 1 if is_first else 0  # 0 means all; one worker makes the first plan repeatable
         self._searched_tiers.add(tier)
         joint_tiers, deadline = self._prepare(tier, deadline)
         name = state.names[tier]
@@ -191,13 +194,17 @@ class WholeModel(ModelMethod):
                 state.add_bound(name, result.bound, above, Source.CP_SAT)
             if result.solution is None:
                 break
-            decoded = state.decode(result.solution, state.names[: tier + len(joint_tiers)])
-            if result.optimal and decoded is Decoded.ATTAINED:  # its values are lexicographically optimal
-                values = [(each, result.solution.goals.get(each, 0)) for each in joint_tiers]
+            values = [(each, result.solution.goals.get(each, 0)) for each in joint_tiers]
+            is_matched = all(state.value(each) == value for each, value in values)
+            # The search for an order can be long. It is needless if the plan is as good already.
+            ordering = Deadline.after(0 if is_matched else _FIRST_ORDER_SECONDS if is_first else inf)
+            decoded = state.decode(result.solution, state.names[: tier + len(joint_tiers)], ordering)
+            is_attained = is_matched or decoded is Decoded.ATTAINED
+            if result.optimal and is_attained:  # its values are lexicographically optimal
                 for k, (each, value) in enumerate(values):
                     state.add_bound(each, value, [*above, *values[:k]], Source.CP_SAT)
             if decoded is not Decoded.EXCLUDED:
-                return not result.optimal
+                return not result.optimal or (ordering.expired and not is_attained)
         return True
 
 

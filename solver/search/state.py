@@ -33,7 +33,7 @@ from ...outcomes.objective import evaluate_outcome
 from ...outcomes.outcome import Outcome, dump
 from ...outcomes.replay import inadmissible, replay_moves
 from ...outcomes.trivial_bounds import trivial_bound
-from ...runtime.deadline import Deadline, monotonic, peek_clock
+from ...runtime.deadline import NEVER, Deadline, monotonic, peek_clock
 from ...runtime.progress import ProgressListener, ignore_progress
 from ..decoder.decoding import apply_and_fill, assign_pods, salvage
 from ..decoder.sequencer import OrderResult, Sequencer
@@ -346,10 +346,15 @@ class SearchState:
         self.bound(name)  # the trivial bound goes first, and remains if this one is withdrawn
         self.turn.bounds += self.incumbent.add_bound(Bound(name, bound, source, given))
 
-    def offer_assignment(self, assignment: Assignment) -> tuple[OrderResult, ObjectiveVector]:
-        """Order an assignment's steps, or as many as possible, add any pod that fits, and offer the plan."""
+    def offer_assignment(
+        self, assignment: Assignment, ordering: Deadline = NEVER
+    ) -> tuple[OrderResult, ObjectiveVector]:
+        """Order an assignment's steps, or as many as possible, add any pod that fits, and offer the plan.
+
+        If the greedy order fails, the search for another ends by `ordering`.
+        """
         problem, chosen = self.problem, assignment.allocations
-        result = self.sequencer.order(assignment, self.deadline.fraction(_ORDERING_SHARE))
+        result = self.sequencer.order(assignment, min(ordering, self.deadline.fraction(_ORDERING_SHARE)))
         moves: Sequence[Move] | None = result.moves
         if moves is None:
             moves = salvage(problem, result.partial, chosen)
@@ -370,10 +375,10 @@ class SearchState:
         self.offer(*apply_and_fill(problem, moves, allocations, deadline=deadline or self.deadline))
         return None
 
-    def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
+    def decode(self, solution: Solution, names: Sequence[str], ordering: Deadline = NEVER) -> Decoded:
         """Turn a solution into a plan, and offer it; `names` are the tiers that the plan is to attain."""
         assignment = assign_pods(self.problem, solution)
-        result, value = self.offer_assignment(assignment)
+        result, value = self.offer_assignment(assignment, ordering)
         if result.moves is None:
             if result.conflict is None:
                 return Decoded.FELL_SHORT

@@ -103,3 +103,30 @@ def test_deployment_whose_running_pods_exceed_the_skew_is_proven(replica):
     # The smallest zone takes 51, so the others end with 52.
     assert (len(solution.plan.placed()), solution.plan.status) == (51 + 52 + 52 - 12, "OPTIMAL")
     assert ks.check(solution).holds
+
+
+def loose_spread(zone_skew):
+    return web.req(cpu="1").priority(10).spread("zone", max_skew=zone_skew).spread("hostname", max_skew=2)
+
+
+@pytest.mark.parametrize(
+    "sizes, n_running, zone_skew, has_victims, n_placed",
+    [
+        # Every node can get two pods. The small zone then takes four on each, and the others one more.
+        ((30, 30, 20), 0, 1, False, 81 + 81 + 80),
+        # The running pods are in the last zone. Every node can get one pod, so the small zone takes 3 * 18.
+        ((27, 18, 35), 5, 1, False, 55 + 54 + 55 - 5),
+        # The first pods must go to different nodes, and each of those needs an eviction.
+        ((36, 17, 27), 30, 3, True, 54 + 51 + 54 - 30),
+    ],
+)
+def test_first_search_proves_a_skew_of_two_over_hosts(sizes, n_running, zone_skew, has_victims, n_placed):
+    replica = loose_spread(zone_skew)
+    names = [f"n{z}-{k}" for z, size in enumerate(sizes) for k in range(size)][::-1]
+    running = [replica.named(f"old-{name}").on(name) for name in names[:n_running]]
+    victims = [pod(f"batch-{name}").req(cpu="8").on(name) for name in names[n_running:]] * has_victims
+    plan = ks.solve(cluster(*zones(*sizes), *running, *victims, replica.times(300)), work_limit=20).plan
+    assert (len(plan.placed()), plan.status) == (n_placed, "OPTIMAL")
+    assert [(each.name, each.turns) for each in plan.stats.methods if each.name != "final bounds"] == [
+        ("CP-SAT", 1)
+    ]
