@@ -35,9 +35,6 @@ _SMALL_BLOCK: Final = 16
 # A sweep visits at most this many runs of consecutive blocks or variables. In a larger program, a fully
 # random order would miss the processor's cache at every step.
 _MAX_RUNS: Final = 8192
-# After a step of no more than this weight, a column is skipped for up to some sweeps. Most steps are such.
-_NEGLIGIBLE_STEP: Final = 0.002
-_MAX_REST: Final = 5
 # From this weight on, a dive counts on a column's negative entries, such as an eviction that frees a slot.
 _RELEASING_WEIGHT: Final = 0.4
 
@@ -158,12 +155,7 @@ def _curvature(m: MasterArrays, column: int, other: int) -> float:
     return total
 
 
-def _rest(m: MasterArrays, position: int, number: int) -> None:
-    """Skip a column or free variable for a few sweeps, since it has hardly changed in sweep `number`."""
-    m.next_visit[position] = number + 1 + random_below(m, _MAX_REST + 1)
-
-
-def _balance_block(m: MasterArrays, block: int, number: int) -> None:
+def _balance_block(m: MasterArrays, block: int) -> None:
     """Compare each column of a block with one that has weight, and shift weight to the cheaper one."""
     first = m.block_start[block]
     count = m.block_start[block + 1] - first
@@ -181,9 +173,7 @@ def _balance_block(m: MasterArrays, block: int, number: int) -> None:
     for _ in range(1, count):
         position = wrap(position + stride, count)
         column = first + position
-        if m.next_visit[column] > number:
-            continue
-        cost, amount = column_cost(m, column), 0.0
+        cost = column_cost(m, column)
         if cost < pivot_cost - 1e-12 or (m.weight[column] > 0 and cost > pivot_cost + 1e-12):
             amount = (pivot_cost - cost) / _curvature(m, column, pivot)
             amount = min(max(amount, -m.weight[column]), m.weight[pivot])
@@ -193,8 +183,6 @@ def _balance_block(m: MasterArrays, block: int, number: int) -> None:
             if m.weight[pivot] <= 0 or (m.weight[column] > 0 and random_below(m, 2)):
                 pivot = column
             pivot_cost = column_cost(m, pivot)
-        if abs(amount) <= _NEGLIGIBLE_STEP:
-            _rest(m, column, number)
 
 
 def _add_value(m: MasterArrays, variable: int, amount: float) -> None:
@@ -205,8 +193,8 @@ def _add_value(m: MasterArrays, variable: int, amount: float) -> None:
             m.unclipped_dual[row] += m.penalty[row] * m.coefficients[term] * amount
 
 
-def _balance_variable(m: MasterArrays, variable: int) -> bool:
-    """Move a free variable to the minimum of the augmented Lagrangian; return whether it has moved."""
+def _balance_variable(m: MasterArrays, variable: int) -> None:
+    """Move a free variable to the minimum of the augmented Lagrangian, within its bounds."""
     slope, curvature = 0.0, 1e-12
     for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
         row = row_of(m, term, m.node_type[variable])
@@ -216,7 +204,6 @@ def _balance_variable(m: MasterArrays, variable: int) -> bool:
     amount = min(max(-slope / curvature, -m.value[variable]), m.upper[variable] - m.value[variable])
     if amount != 0:
         _add_value(m, variable, amount)
-    return bool(amount != 0)
 
 
 def add_activities(m: MasterArrays) -> None:
@@ -296,13 +283,9 @@ def sweep(m: MasterArrays, sweeps: int) -> None:
             run = wrap(run + stride, n_runs)
             for position in range(run * length, min((run + 1) * length, count)):
                 if position < blocks:
-                    _balance_block(m, position, number)
-                    continue
-                place = len(m.weight) + position - blocks
-                if m.next_visit[place] <= number and not _balance_variable(
-                    m, m.free_variables[position - blocks]
-                ):
-                    _rest(m, place, number)
+                    _balance_block(m, position)
+                else:
+                    _balance_variable(m, m.free_variables[position - blocks])
         for row in m.touched_rows[:n_rows]:
             multiplier = dual_value(m, row)
             m.unclipped_dual[row] += multiplier - m.multiplier[row]

@@ -171,7 +171,6 @@ class MasterArrays(NamedTuple):
     entry_start: IndexVector  # [columns + 1]: with the next two, the matrix in compressed sparse columns
     entry_row: IndexVector
     entry_value: FloatVector
-    next_visit: IntVector  # [columns + free variables]: the sweep in which each is looked at again
 
     # The results of pricing.
     block_cost: FloatVector  # float[blocks]: the cheapest column's cost; after pricing, a lower bound

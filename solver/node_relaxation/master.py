@@ -225,7 +225,6 @@ class Master(ABC):
             entry_start=np.zeros(len(columns.block) + 1, dtype=np.uint32),
             entry_row=np.empty(entries, dtype=np.uint32),
             entry_value=np.empty(entries),
-            next_visit=np.zeros(len(columns.block) + len(self._arrays.free_variables), dtype=np.int64),
         )
         # The kernel needs `multiplier + penalty * (activity - limit)`. `LOAD` adds the part of the activity.
         m.multiplier[:] = self.prices

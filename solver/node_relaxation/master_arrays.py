@@ -116,7 +116,6 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         entry_start=np.zeros(0, dtype=np.uint32),
         entry_row=np.zeros(0, dtype=np.uint32),
         entry_value=np.zeros(0),
-        next_visit=_integers(0),
         # The results of pricing.
         block_cost=np.zeros(n_blocks),
         block_gap=np.zeros(n_blocks),
