@@ -28,7 +28,7 @@ def test_examples_file_has_enough_examples():
 
 def mask_witness_node(text):
     """Mask the witness's node, since several nodes are equally good."""
-    return re.sub(r"(goes to|would be on) n-\d(?=[.\n])", r"\1 a node", text)
+    return re.sub(r"(goes to|would be on|plan, on) \w-\d\b", r"\1 a node", text)
 
 
 @pytest.mark.parametrize("command", EXAMPLES)
