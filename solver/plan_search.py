@@ -152,13 +152,15 @@ class PlanSearch:
 
     def _start_beside_greedy(self) -> None:
         """Prepare to search while greedy runs, if local search goes first. Other methods need its plan."""
+        clock, before_import = self._clock, self._clock.elapsed
         from .search.late_baseline import problem_to_search_at_once
 
-        clock = self._clock
+        # Loading OR-Tools can take seconds, which say nothing about the time to finish a plan.
+        import_seconds = clock.elapsed - before_import
         if clock.options.uses(LOCAL_SEARCH):
             with clock.charging("classes"), containing_errors():
                 self._problem = problem_to_search_at_once(self._cluster, clock.end, self._listener)
-            clock.encoding_seconds = clock.elapsed - clock.indexing_seconds
+            clock.encoding_seconds = clock.elapsed - clock.indexing_seconds - import_seconds
         self.is_ahead_of_greedy = self._problem is not None
 
     def _run(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:

@@ -1,5 +1,6 @@
 """The time limit holds, at whichever step it is reached."""
 
+import builtins
 from dataclasses import replace
 from itertools import count
 from random import Random
@@ -201,6 +202,24 @@ def test_the_note_of_a_late_comparison_includes_the_wait_for_greedys_plan(monkey
     with use_clock(lambda: now[0]):
         plan, _ = api.solve_both(overfull(0), replace(OPTIONS, time_limit=LIMIT, workers=2))
     assert "waiting for greedy 30.0 s" in plan.notes[-1]
+
+
+def test_a_slow_import_does_not_shorten_the_search(monkeypatch):
+    now, ends, real_import = [0.0], [], builtins.__import__
+
+    def slow_import(name, scope=None, local_scope=None, names=(), level=0):
+        now[0] += 3 * (names == ("problem_to_search_at_once",))
+        return real_import(name, scope, local_scope, names, level)
+
+    monkeypatch.setattr(builtins, "__import__", slow_import)
+    monkeypatch.setattr(greedy_run, "_LATE_BASELINE_PODS", 0)
+    monkeypatch.setattr(
+        tier_search.RoundSearch, "methods", lambda self: ends.append(self.state.deadline.at) or []
+    )
+    with use_clock(lambda: now[0]):
+        api.solve(overfull(0), replace(OPTIONS, time_limit=LIMIT, workers=2))
+    assert now[0] == 3
+    assert ends[0] > 0.9 * LIMIT
 
 
 def test_the_note_of_a_late_comparison_includes_the_diagnosis_of_greedys_pods(monkeypatch):
