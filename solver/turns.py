@@ -16,7 +16,7 @@ from collections import Counter
 from itertools import accumulate
 from math import inf, sqrt
 from operator import mul
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..models.lazy_dataclass import dataclass
 
@@ -132,6 +132,13 @@ def success_rate(accounts: Sequence[Account]) -> float:
     return max((gains + 1) / (turns + 1), _MIN_SUCCESS_RATE)
 
 
+class Standing(NamedTuple):
+    """The seconds of `patience` that a tier has left. Once they are used up, it has a `delay`."""
+
+    patience: float
+    delay: float
+
+
 class Focus:
     """Ranks the open tiers for the next turn.
 
@@ -163,22 +170,22 @@ class Focus:
         """Give a tier its full patience again, since further methods can now work on it."""
         self._stalls.pop(tier, None)
 
-    def delays(
+    def standings(
         self, gaps: Mapping[int, int], costs: tuple[int, ...], seconds: float, running: Mapping[int, float]
-    ) -> dict[int, float]:
-        """Return a number for each tier of some `gaps`: minus its patience left, or else less if sooner.
+    ) -> dict[int, Standing]:
+        """Return the standing of each tier of some `gaps`. The highest tier with the least delay goes first.
 
         `seconds` is the time left of all threads together, and `running` that of each tier's running turns.
         """
         doubts = (gap * max(self._gains[tier], 1) for tier, gap in gaps.items())
         factors = (max(1 / (1 + doubt / _HALVING_DOUBT), _MIN_WORTH_BELOW) for doubt in doubts)
         worths = [max(worth, _MIN_WORTH) for worth in accumulate(factors, mul, initial=1.0)][:-1]
-        delays, total_worth = {}, sum(worths)
+        standings, total_worth = {}, sum(worths)
         for tier, worth in zip(gaps, worths, strict=True):
             patience = seconds * _PATIENCE_SHARE * worth / total_worth
             promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
             patience = min(patience, max(promise * patience, _LATE_STALL * self._min_patience))
             stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)
-            overrun = stall - max(patience, self._min_patience)
-            delays[tier] = overrun if overrun < 0 else stall / sqrt(promise * worth)
-        return delays
+            patience = max(max(patience, self._min_patience) - stall, 0.0)
+            standings[tier] = Standing(patience, 0.0 if patience else stall / sqrt(promise * worth))
+        return standings

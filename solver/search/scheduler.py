@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 from ...models.lazy_dataclass import dataclass
 from ...runtime.deadline import Deadline, OutOfTime, expiring_when, monotonic, uninterrupted
 from ..failures import containing_errors
-from ..turns import Account, Focus, success_rate
+from ..turns import Account, Focus, Standing, success_rate
 from .fair_lock import FairLock
 
 if TYPE_CHECKING:
@@ -286,12 +286,12 @@ class _Scheduler:
         self._exhausted = (set(self._open_tiers) if is_main else self._exhausted) - workable
         tiers = {tier: gaps[tier] for tier in self._open_tiers if tier not in self._exhausted}
         seconds, sweep = self._state.deadline.at - now, self._state.sweep_seconds
-        until_due, delays = self._until_due(tiers, seconds, is_main=is_main), self._delays(tiers, now)
+        until_due, standings = self._until_due(tiers, seconds, is_main=is_main), self._standings(tiers, now)
         bids = []
         for rank, tier in pairs:
             if (method := self._methods[rank]) not in self._failed:
                 with self._guarded(method):
-                    delay = 0.0 if self._is_awaited(method, tier) else max(delays.get(tier, inf), 0.0)
+                    delay = 0.0 if self._is_awaited(method, tier) else standings[tier].delay
                     bids.append(self._bid(rank, tier, (until_due[tier] < sweep / 2, delay), is_main=is_main))
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
@@ -301,7 +301,7 @@ class _Scheduler:
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
         method, seconds = self._methods[rank], min(seconds, max(until_due[tier], sweep))
-        if self._puts_plans_first and len(tiers) > 1 and (patience := -delays.get(tier, 0.0)) > 0:
+        if self._puts_plans_first and len(tiers) > 1 and (patience := standings[tier].patience):
             seconds = min(seconds, max(patience / self.threads, method.first_budget(tier), 2 * sweep))
         is_stalling = method.gives_plans or (self._puts_plans_first and is_routine)
         return _Turn(method, tier, costs[:tier], seconds, now, is_stalling)
@@ -324,14 +324,14 @@ class _Scheduler:
         ending = min(_ENDING_SWEEPS * self._state.sweep_seconds, most)
         return {tier: seconds - ending * sum(k > tier for k in tiers) for tier in self._open_tiers}
 
-    def _delays(self, gaps: dict[int, int], now: float) -> dict[int, float]:
-        """See `Focus.delays`. A long limit is planned in steps, so that the plan is good at any time."""
+    def _standings(self, gaps: dict[int, int], now: float) -> dict[int, Standing]:
+        """Ask the `Focus`. A long limit is planned in steps, so that the plan is good at any time."""
         state = self._state
         running: dict[int, float] = defaultdict(float)
         for turn in self._running:
             running[turn.tier] += turn.is_stalling * (now - turn.start)
         planned = _PLANNING_RATIO * (now - state.start) + _PLANNING_SWEEPS * state.sweep_seconds
-        return self._focus.delays(
+        return self._focus.standings(
             gaps, state.costs, self.threads * min(state.deadline.at - now, planned), running
         )
 

@@ -219,7 +219,7 @@ def patience(gaps, seconds, n_gains=0):
     for _ in range(n_gains):
         focus.record_gain(0)
     for stall in range(1_000):
-        if focus.delays(gaps, (9,) * len(gaps), seconds, {})[0] >= 0:
+        if not focus.standings(gaps, (9,) * len(gaps), seconds, {})[0].patience:
             return stall
         focus.record((9,), seconds=1)
     return None
@@ -243,8 +243,8 @@ def test_a_tier_that_has_gained_often_may_stall_longer_but_leaves_time_for_the_o
 def test_the_focus_returns_to_a_tier_after_a_gain_in_it_or_above(costs, is_delayed):
     focus = Focus(min_patience=1)
     focus.record((9, 9), seconds=5)
-    delays = focus.delays({1: 1, 2: 1}, costs, 10, {})
-    assert (delays[1] > delays[2]) == is_delayed
+    standings = focus.standings({1: 1, 2: 1}, costs, 10, {})
+    assert (standings[1].delay > standings[2].delay) == is_delayed
 
 
 def test_a_stalled_tier_waits_for_a_method_that_prepares_another():
@@ -279,19 +279,20 @@ def test_preparation_that_never_ends_leaves_most_of_the_time_to_the_tier_above()
 
 def test_the_focus_ranks_hundreds_of_open_tiers():
     gaps = dict.fromkeys(range(600), 1_000)
-    assert Focus(min_patience=1).delays(gaps, (9,) * 600, 10, {599: 5.0})[599] > 0
+    assert Focus(min_patience=1).standings(gaps, (9,) * 600, 10, {599: 5.0})[599].delay > 0
 
 
 def test_running_turns_count_towards_a_stall():
-    delays = Focus(min_patience=1).delays({0: 1, 1: 1}, (9, 9), 10, {0: 5.0})
-    assert delays[0] > 0 > delays[1]
+    standings = Focus(min_patience=1).standings({0: 1, 1: 1}, (9, 9), 10, {0: 5.0})
+    assert standings[0].delay > standings[1].delay == 0
 
 
 def test_open_tiers_share_less_patience_than_the_time_left():
     focus = Focus(min_patience=1)
     for tier in [*range(8)] * 3:
         focus.record_gain(tier)
-    patiences = [-delay for delay in focus.delays(dict.fromkeys(range(8), 1), (9,) * 8, 100, {}).values()]
+    standings = focus.standings(dict.fromkeys(range(8), 1), (9,) * 8, 100, {})
+    patiences = [standing.patience for standing in standings.values()]
     assert patiences == sorted(patiences, reverse=True)
     assert 50 < sum(patiences) < 100
 
@@ -300,8 +301,8 @@ def test_of_two_equally_stalled_tiers_the_higher_goes_first():
     focus = Focus(min_patience=1)
     focus.record((9,), seconds=5)
     focus.record((9, 9), seconds=5)
-    delays = focus.delays({0: 1, 1: 500}, (9, 9), 10, {})
-    assert 0 < delays[0] < delays[1]
+    standings = focus.standings({0: 1, 1: 500}, (9, 9), 10, {})
+    assert 0 < standings[0].delay < standings[1].delay
 
 
 def test_one_long_failure_costs_as_much_weight_as_the_short_ones_that_lead_up_to_it():
@@ -382,4 +383,4 @@ def test_tier_that_has_gained_often_may_stall_for_longer(n_gains, is_patient):
     for _ in range(n_gains):
         focus.record_gain(0)
     focus.record((5,), seconds=20)
-    assert (focus.delays({0: 5}, (5,), seconds=100, running={})[0] < 0) == is_patient
+    assert (focus.standings({0: 5}, (5,), seconds=100, running={})[0].patience > 0) == is_patient
