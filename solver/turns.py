@@ -186,6 +186,6 @@ class Focus:
             promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
             patience = min(patience, max(promise * patience, _LATE_STALL * self._min_patience))
             stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)
-            patience = max(max(patience, self._min_patience) - stall, 0.0)
-            standings[tier] = Standing(patience, 0.0 if patience else stall / sqrt(promise * worth))
+            patience_left = max(max(patience, self._min_patience) - stall, 0.0)
+            standings[tier] = Standing(patience_left, 0.0 if patience_left else stall / sqrt(promise * worth))
         return standings

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from support.builders.cascade import CASCADE
 from support.builders.core import cluster, group, manifest, node, pod
 from support.docs.manual import run
 
@@ -16,13 +17,6 @@ TRAIN = (
     *(pod(f"train-{name}").req(cpu="4").member("train").on(name) for name in "ab"),
 )
 BROKEN_GANG = cluster(*TRAIN, URGENT)
-CASCADE = cluster(
-    node("a", cpu="4"),
-    node("b", cpu="2"),
-    pod("cache").req(cpu="2").priority(50).owned("ReplicaSet/cache").on("a"),
-    pod("batch").req(cpu="2").on("b"),
-    URGENT,
-)
 COMMANDS = {
     "solve": lambda snapshot: ks.solve(snapshot, work_limit=1),
     "greedy": ks.greedy,

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 from support.assertions.plans import OPTIONS
-from support.builders.core import cluster, node, pod
+from support.builders.cascade import CASCADE
 from support.generators.devices import small_mixed
 from support.generators.groups import small_groups
 from support.generators.rounds import small
@@ -255,14 +255,7 @@ def test_a_late_run_omits_only_the_messages_of_unscheduled_pods(monkeypatch):
 
 
 def test_the_warning_of_further_preemption_is_a_guess_if_no_time_is_left(monkeypatch):
-    snapshot = cluster(
-        node("a", cpu="4"),
-        node("b", cpu="2"),
-        pod("cache").req(cpu="2").priority(50).owned("ReplicaSet/cache").on("a"),
-        pod("batch").req(cpu="2").on("b"),
-        pod("urgent").req(cpu="4").priority(100),
-    )
-    solved = api.solve_round(snapshot, OPTIONS)
+    solved = api.solve_round(CASCADE, OPTIONS)
     assert "would preempt" in next(harm_notes(solved))
     monkeypatch.setattr(cascade, "_MIN_CASCADE_SECONDS", 0.0)
     monkeypatch.setattr(cascade, "_first_cascade", pytest.fail)
