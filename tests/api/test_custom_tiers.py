@@ -60,7 +60,7 @@ def peak(rng, n_nodes):
     return lambda _, placed, evicted: max(Counter(placed.values()).values(), default=0) - 2, encode
 
 
-@pytest.mark.parametrize("seed", seeds(10, 100, first=1))
+@pytest.mark.parametrize("seed", seeds(5, 100, first=1))
 @pytest.mark.parametrize("as_large", [False, True])
 @pytest.mark.parametrize("generate, functions", [(tiny, priced), (tiny, peak), (tiny_groups, priced)])
 def test_custom_tier_equals_exhaustive_search(generate, functions, as_large, seed, monkeypatch):

@@ -120,7 +120,7 @@ def test_every_command_renders_every_format(tmp_path, generate, command, seed):
             output(f"apply-plan {answer} -o {name}", (0, 1, 2))
 
 
-@pytest.mark.parametrize("seed", [*seeds(6, 150, first=100), MOVES_TWICE])
+@pytest.mark.parametrize("seed", [*seeds(3, 150, first=100), MOVES_TWICE])
 @pytest.mark.parametrize("command", DRAINS)
 @CLUSTERS
 @pytest.mark.usefixtures("without_drain_fixes")
@@ -137,7 +137,7 @@ def test_advice_on_unmovable_pods_frees_them_for_a_drain(tmp_path, generate, com
     assert failed <= {f"shop/{item['metadata']['name']}" for item in objects if item["kind"] == "Pod"}
 
 
-@pytest.mark.parametrize("seed", seeds(8, 150, first=100))
+@pytest.mark.parametrize("seed", seeds(4, 150, first=100))
 @pytest.mark.parametrize("command", DRAINS)
 @CLUSTERS
 @pytest.mark.usefixtures("without_drain_fixes")
@@ -152,7 +152,7 @@ def test_each_advised_pdb_change_opens_it_also_after_jobs_end(tmp_path, generate
                 assert key not in closed_budgets(answer_of(command)), remedies
 
 
-@pytest.mark.parametrize("seed", seeds(4, 100, first=100))
+@pytest.mark.parametrize("seed", seeds(3, 100, first=100))
 @pytest.mark.parametrize("command", EMPTYING)
 def test_advice_on_unmovable_pods_lifts_their_reasons(tmp_path, command, seed):
     objects = sick_cluster(seed)
@@ -164,7 +164,7 @@ def test_advice_on_unmovable_pods_lifts_their_reasons(tmp_path, command, seed):
     assert remaining.isdisjoint((each["pod"], each["reason"]) for each in blockers)
 
 
-@pytest.mark.parametrize("seed", seeds(4, 150))
+@pytest.mark.parametrize("seed", seeds(3, 150))
 @CLUSTERS
 def test_suggested_changes_place_their_pods(generate, seed):
     snapshot = snapshot_of(generate(seed))

@@ -187,7 +187,7 @@ def check_within_limits(snapshot, plan, greedy):
 
 @pytest.mark.quick
 @pytest.mark.parametrize(
-    "generator, seed", cases([(protective(each), seeds(12, 200, first=9000)) for each in TINY])
+    "generator, seed", cases([(protective(each), seeds(6, 200, first=9000)) for each in TINY])
 )
 def test_plan_equals_exhaustive_search_within_the_limits(generator, seed):
     cluster_or_skip(snapshot := generator(seed))

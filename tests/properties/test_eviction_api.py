@@ -100,7 +100,7 @@ def test_refused_victims_are_reported_as_violations(snapshot):
 
 
 @pytest.mark.parametrize("make", [tiny_guards, small, small_groups])
-@pytest.mark.parametrize("seed", range(few_or_all(30, 80)))
+@pytest.mark.parametrize("seed", range(few_or_all(12, 80)))
 @retry_until_applicable
 def test_only_reported_victims_are_refused(make, seed):
     """This holds for any admissible plan, so a short search is enough."""

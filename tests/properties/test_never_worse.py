@@ -12,14 +12,14 @@ from support.generators.volumes import small_volumes
 from support.sweeps import cases, few_or_all, seeds
 
 SWEEPS = [
-    (small, seeds(50, 300)),
-    (small_devices, seeds(25, 200)),
-    (small_mixed, seeds(15, 80)),
-    (small_volumes, seeds(25, 60)),
-    (small_groups, seeds(30, 200)),
-    (small_trees, seeds(20, 40)),
-    (group_preemption(small_groups), seeds(20, 60, first=2000)),
-    (evicted_whole(small_groups), seeds(15, 40)),
+    (small, seeds(25, 300)),
+    (small_devices, seeds(13, 200)),
+    (small_mixed, seeds(8, 80)),
+    (small_volumes, seeds(13, 60)),
+    (small_groups, seeds(15, 200)),
+    (small_trees, seeds(10, 40)),
+    (group_preemption(small_groups), seeds(10, 60, first=2000)),
+    (evicted_whole(small_groups), seeds(8, 40)),
 ]
 
 

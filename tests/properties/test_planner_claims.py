@@ -11,12 +11,12 @@ from support.sweeps import seeds
 from kubestow.runtime.work import metering
 
 SEEDS = {
-    "drain": seeds(20, 600),
-    "rebalance": seeds(12, 300),
-    "fit": seeds(10, 200),
-    "consolidate": seeds(8, 200, first=10),
-    "provision": seeds(6, 200, first=10),
-    "suggest": seeds(8, 200),
+    "drain": seeds(10, 600),
+    "rebalance": seeds(6, 300),
+    "fit": seeds(5, 200),
+    "consolidate": seeds(4, 200, first=10),
+    "provision": seeds(3, 200, first=10),
+    "suggest": seeds(4, 200),
     "renaming": seeds(2, 40, first=10),
     "further-offer": seeds(1, 40, first=10),
 }

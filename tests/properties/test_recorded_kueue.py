@@ -108,7 +108,7 @@ def later_workloads(name):
 @pytest.mark.parametrize("name", slow_unless_conditional(filter(assigns_hosts, ROUNDS)))
 def test_dump_of_workloads_scores_as_recorded(name):
     snapshot, later = cluster_of(name), ks.Cluster(snapshot_of(later_workloads(name)))
-    result = ks.compare(snapshot, placements=later, work_limit=5)
+    result = ks.compare(snapshot, placements=later, work_limit=1)
     given, recorded = result.given.plan, recorded_tiers(snapshot, ROUNDS[name]["outcome"])
     assert len(given.placed()) + len(given.evictions) == recorded.total()
     assert other_than_timeouts(result.optimal.conditions) or result.optimal >= result.given

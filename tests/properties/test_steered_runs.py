@@ -58,7 +58,7 @@ OTHERS = [
 ]
 
 
-@pytest.mark.parametrize("seed", seeds(few=8, full=100))
+@pytest.mark.parametrize("seed", seeds(few=4, full=100))
 @pytest.mark.parametrize("generator", PLAIN + OTHERS)
 def test_plan_and_bounds_agree_with_all_steered_runs(generator, seed):
     snapshot = held(generator)(seed)

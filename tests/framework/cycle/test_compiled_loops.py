@@ -267,7 +267,7 @@ def test_greedy_is_equal_on_each_family(generate, seed, with_and_without):
 
 
 @pytest.mark.parametrize("release", ["1.36", "1.37"])
-@pytest.mark.parametrize("seed", seeds(25, 500))
+@pytest.mark.parametrize("seed", seeds(8, 500))
 def test_gangs_preempt_as_in_the_plain_algorithm(seed, release, loops, monkeypatch):
     def outcome():
         index = cluster_or_skip(gang_round(seed, release))

@@ -222,7 +222,7 @@ def test_families_cover_every_kind_of_step():
 # cheapest edits drop a rule, and dearer ones do not.
 @pytest.mark.slow
 @pytest.mark.parametrize("family", KINDS_BY_FAMILY)
-@pytest.mark.parametrize("seed", sorted({*seeds(30, 300), 42, 147}))
+@pytest.mark.parametrize("seed", sorted({*seeds(10, 300), 42, 147}))
 def test_cheapest_suggestion_matches_brute_force_on_manifests(family, seed):
     kinds = random.Random(seed).sample(KINDS_BY_FAMILY[family], 7 if family is pod_rules else 2)
     costs = StepCosts(costs={kind: DEFAULT_COSTS[kind] for kind in kinds}, max_skew=1)

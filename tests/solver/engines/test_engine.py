@@ -65,7 +65,8 @@ def failing_to_load(shared, task, report):
 def sleeping(shared, task, report):
     try:
         report("ready")
-        time.sleep(60)
+        for _ in range(600):  # a signal that comes just before a sleep does not end it
+            time.sleep(0.1)
     except KeyboardInterrupt:
         return f"{task} was told to stop"
     return f"{task} was not told"
