@@ -84,7 +84,7 @@ tainted nodes are large enough.""",
             {"nodes": 1000, "pods": 3000, "subject": "all pending"},
         ),
         quick_cases=(
-            {"nodes": 20, "pods": 60, "subject": "gang"},
+            {"nodes": 20, "pods": 60, "subject": "pod"},
             {"nodes": 20, "pods": 60, "subject": "all pending"},
         ),
         measure=measure,

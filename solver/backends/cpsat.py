@@ -40,6 +40,14 @@ def new_solver(options: SolveOptions, seconds: float) -> cp_model.CpSolver:
     return solver
 
 
+def make_repeatable(solver: cp_model.CpSolver, work_units: float) -> None:
+    """Let a single worker search, with the fullest LP, for at most some work."""
+    parameters, deterministic_seconds = solver.parameters, work_units / work.PER_DETERMINISTIC_SECOND
+    parameters.num_workers = 1
+    parameters.max_deterministic_time = min(parameters.max_deterministic_time, deterministic_seconds)
+    parameters.linearization_level = 2  # adds conditional rows, such as those of a zone that exceeds maxSkew
+
+
 def integer_bound(bound: float, *, maximize: bool) -> int:
     """Convert a float bound on an integer objective; rounding error never makes the result tighter.
 

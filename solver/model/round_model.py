@@ -265,23 +265,22 @@ class RoundModel:
         names: Sequence[str],
         seconds: float,
         listener: Callable[[int | None, int | None], None],
-        workers: int = 0,
+        repeatable_work: float | None = None,
         target: int | None = None,
     ) -> SearchResult:
         """Optimise adjacent tiers as one weighted sum, which the caller keeps within `WEIGHT_LIMIT`.
 
-        `listener` receives the first tier's value and bound at each new solution. If `workers` is 0, the
-        options give their number. A single worker is deterministic unless it times out. The search ends
-        early if the first tier attains `target`.
+        `listener` receives the first tier's value and bound at each new solution. The search ends early if
+        that tier attains `target`. With `repeatable_work`, a single worker does at most that many units of
+        work, so the result depends on the machine only if the `seconds` end first.
         """
         model = self.context.model
         objective = WeightedSum([self.goals[n] for n in names])
         model.minimize(objective.terms.expression())
         cpsat.set_hint(model, self.values)
         solver = self.new_solver(seconds)
-        solver.parameters.num_workers = workers or self.options.workers
-        if workers == 1:  # the LP also gets conditional rows, such as those of a zone that exceeds maxSkew
-            solver.parameters.linearization_level = 2
+        if repeatable_work is not None:
+            cpsat.make_repeatable(solver, repeatable_work)
 
         def report(best: cpsat.Incumbent) -> None:
             listener(objective.first_value(best.objective_value), objective.first_bound(best.bound))

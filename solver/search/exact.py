@@ -23,6 +23,7 @@ from ...outcomes.bound import Source
 from ...outcomes.measures.custom_tiers import custom_tiers
 from ...runtime.deadline import Deadline, monotonic
 from ...runtime.interrupts import run_interruptibly
+from ...runtime.work import is_metering
 from ..backends.lp import new_interrupter
 from ..bounds.lp_relaxation import lp_bound
 from ..decoder.decoding import count_by_class
@@ -44,6 +45,8 @@ if TYPE_CHECKING:
 SECONDS_PER_DECISION: Final = 1e-4
 # Share of the time for the first search of a small model, which has one worker and so is repeatable.
 _FIRST_SHARE: Final = 0.1
+# Its work if local search and the node relaxation can take over. They often prove at once what it does not.
+_FIRST_WORK: Final = 0.2
 # Seconds in which that search looks for an order of a solution. Local search often finds a plan sooner.
 _FIRST_ORDER_SECONDS: Final = 0.3
 # Share of the time limit, and the most seconds, that are kept for ordering the last solution.
@@ -132,14 +135,21 @@ class ModelMethod(Method):
 
 
 class WholeModel(ModelMethod):
-    """CP-SAT on the whole round. Solutions without an order of steps are excluded lazily."""
+    """CP-SAT on the whole round. Solutions without an order of steps are excluded lazily.
+
+    `suits_local_search` says whether local search could work on a tier, even before it has started.
+    """
 
     name = "CP-SAT"
 
     def __init__(
-        self, state: SearchState, is_searched_locally: Callable[[int], bool] = lambda _: False
+        self,
+        state: SearchState,
+        is_searched_locally: Callable[[int], bool] = lambda _: False,
+        suits_local_search: Callable[[int], bool] = lambda _: False,
     ) -> None:
         super().__init__(state, is_searched_locally)
+        self._suits_local_search = suits_local_search
         self.time_weight = 0.5 if state.is_large else 2.0
         self._searched_tiers: set[int] = set()
 
@@ -157,16 +167,25 @@ class WholeModel(ModelMethod):
         return not state.is_large and tier not in self._searched_tiers and not any(state.gaps()[:tier])
 
     def first_budget(self, tier: int) -> float:
-        """Return a share of the time if the model is small."""
+        """Return a share of the time if the model is small, unless other methods take over."""
         if self.state.is_large:
             return 4 * super().first_budget(tier)
+        if self._gives_way(tier) and not self.is_urgent(tier):
+            return super().first_budget(tier)
         return _FIRST_SHARE * self.state.options.time_limit
+
+    def _gives_way(self, tier: int) -> bool:
+        """Whether to leave a tier to other methods early.
+
+        Their turns depend on the clock, and a user who chooses a single worker may want a repeatable plan.
+        """
+        return (self.state.options.workers > 1 or is_metering()) and self._suits_local_search(tier)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Search the tier, with as many of those below as fit in one objective."""
         state = self.state
         is_first = self.is_urgent(tier)
-        workers = 1 if is_first else 0  # 0 means all; one worker makes the first plan repeatable
+        work = (_FIRST_WORK if self._gives_way(tier) else inf) if is_first else None
         self._searched_tiers.add(tier)
         joint_tiers, deadline = self._prepare(tier, deadline)
         name = state.names[tier]
@@ -184,7 +203,7 @@ class WholeModel(ModelMethod):
             # CP-SAT may be unable to prove another method's bound, so it stops when it attains that.
             target = None if state.bound(name) == state.trivial_bound(name) else state.bound(name)
             result = model.search(
-                goals, deadline.remaining, lambda v, bound: state.report(name, v, bound), workers, target
+                goals, deadline.remaining, lambda v, bound: state.report(name, v, bound), work, target
             )
             state.interrupted |= result.interrupted
             if result.infeasible:

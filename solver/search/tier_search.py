@@ -118,7 +118,7 @@ class RoundSearch:
             return arrays.is_searching_tier(tier) or linear_costs(state, tier) is not None
 
         # The methods on the CP-SAT model give up earlier on the tiers that local search handles.
-        exact: list[Method] = [WholeModel(state, is_searched_locally)]
+        exact: list[Method] = [WholeModel(state, is_searched_locally, self._local.applies)]
         methods = [
             PreferenceMoves(state),
             *(on_arrays + exact if state.is_large else exact + on_arrays),

@@ -41,7 +41,7 @@ def search_with_replicas(counts, max_skew, key="hostname", first_pod=None):
 
 def model_optimum(search):
     """Return the bound on free nodes from the model alone, without the cuts that a search adds."""
-    return search.state.model.search(["freeNodes"], seconds=60, listener=lambda *_: None, workers=1).bound
+    return search.state.model.search(["freeNodes"], 60, lambda *_: None, repeatable_work=60).bound
 
 
 @pytest.mark.slow

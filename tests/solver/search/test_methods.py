@@ -8,6 +8,7 @@ from support.builders.core import cluster, node, pod
 from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods, set_search_parameters
 
+import kubestow as ks
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
@@ -158,3 +159,13 @@ def test_a_slow_pattern_form_does_not_count_against_other_tiers(monkeypatch):
     with use_clock(lambda: now[0]):
         relaxation.improve((), 3, assignment_of(relaxation.model, Outcome()), NEVER)
     assert (relaxation.iteration_seconds(()), relaxation.iteration_seconds((1,))) == (100, 0)
+
+
+@pytest.mark.slow
+def test_longer_limit_does_not_delay_the_proof_of_a_small_round():
+    packing = ks.generate("packing", 1, nodes=16, pods_per_node=4, utilisation=1)
+    short, long = (ks.solve(packing, work_limit=limit).plan for limit in (20, 600))
+    assert short.status == long.status == "OPTIMAL"
+    work = [{each.name: each.seconds for each in plan.stats.methods} for plan in (short, long)]
+    assert "local search" in work[0]
+    assert work[0]["CP-SAT"] == work[1]["CP-SAT"] < 1
