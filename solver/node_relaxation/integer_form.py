@@ -33,11 +33,9 @@ if TYPE_CHECKING:
     from .program import Program
     from .tier_program import TierProgram
 
-# Cuts close most of the gap, so many rounds of them precede branching. MIR cuts make a large LP too dense.
-_FOR_SMALL_FORM: Final = "max_cut_rounds_at_level_zero: 30 symmetry_level: 2"
-_FOR_LARGE_FORM: Final = (
-    "max_cut_rounds_at_level_zero: 10 new_constraints_batch_size: 200 add_mir_cuts: false"
-)
+# The first rounds of cuts close most of the gap. Later ones mainly slow down the LP of every branch.
+_FOR_SMALL_FORM: Final = "max_cut_rounds_at_level_zero: 2 max_num_cuts: 300 symmetry_level: 2"
+_FOR_LARGE_FORM: Final = "max_cut_rounds_at_level_zero: 5 new_constraints_batch_size: 200 add_rlt_cuts: false"
 _LARGE_FORM: Final = 5_000  # columns
 # A cut's dual values are multiplied by this, and rounded up.
 _CUT_SCALE: Final = 2**14

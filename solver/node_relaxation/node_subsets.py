@@ -32,10 +32,8 @@ _WASTE_SCALE: Final = 300
 _MIN_MOVED_WASTE: Final = 0.1
 # The work of NumPy for one program, in rounds of column generation.
 _ROUNDS: Final = 3
-# Most programs are infeasible, which the LP soon shows. Cuts and a long presolve only slow them down.
-_SETTINGS: Final = (
-    "max_presolve_iterations: 1 find_big_linear_overlap: false use_sat_inprocessing: false cut_level: 0"
-)
+# Most programs are infeasible, which the LP soon shows. Cuts only slow them down.
+_SETTINGS: Final = "cut_level: 0"
 
 
 class PlanRows:
