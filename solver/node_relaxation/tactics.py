@@ -50,7 +50,8 @@ class Tactic:
     exact_seconds : float
         If it uses CP-SAT, the time that a program should take. `sizes` adapt to that, by tier.
     debts : dict
-        By tier: its time so far, each second divided by its weight at that time.
+        By tier: its time so far, each second divided by its weight at that time. A running program counts
+        with its expected time, so that other threads choose other tactics.
     """
 
     kind: Literal["subset", "racks", "dive", "anchored dive", "slots"]
@@ -60,6 +61,7 @@ class Tactic:
     exact_seconds: float = 0.0
     sizes: dict[int, float] = field(default_factory=dict)
     seconds_per_node: float = 2.5e-3
+    is_timed: bool = False
     debts: dict[int, float] = field(default_factory=lambda: defaultdict(float))
     recent_saving: float = 0.0
     recent_seconds: float = 1e-6
@@ -82,6 +84,7 @@ class Attempt(NamedTuple):
     usual_size: float
     n_nodes: int
     seconds: float
+    debt: float = 0.0  # what its tactic has been charged in advance
 
     @property
     def time_limit(self) -> float:
@@ -105,12 +108,19 @@ class Portfolio:
         is_whole = tactic.kind not in {"subset", "racks"} and sizes[tactic] >= np.count_nonzero(tactic.pool)
         factor = 1 if is_whole else _SIZE_SPREAD ** self._random.uniform(-1, 1)
         exact_seconds = tactic.exact_seconds * (1 + self._stalls[tier] / _STALL_SECONDS)
-        return Attempt(tactic, tier, sizes[tactic], max(round(sizes[tactic] * factor), 2), exact_seconds)
+        n_nodes = max(round(sizes[tactic] * factor), 2)
+        debt = max(n_nodes * tactic.seconds_per_node, exact_seconds) / self._weight(tactic)
+        tactic.debts[tier] += debt
+        return Attempt(tactic, tier, sizes[tactic], n_nodes, exact_seconds, debt)
 
     def resize(self, attempt: Attempt, seconds: float) -> None:
-        """Record the time of a program alone."""
+        """Record the time of a program alone. The untried tactics of its kind are no quicker."""
         tactic, seconds = attempt.tactic, max(seconds, 1e-3)
         tactic.seconds_per_node = (tactic.seconds_per_node + seconds / attempt.n_nodes) / 2
+        tactic.is_timed = True
+        for other in self._tactics:
+            if other.kind == tactic.kind and not other.is_timed:
+                other.seconds_per_node = max(other.seconds_per_node, tactic.seconds_per_node)
         if attempt.seconds:
             size = attempt.usual_size * (attempt.seconds / seconds) ** _ADAPTATION
             tactic.sizes[attempt.tier] = max(size, _MIN_NODES)
@@ -125,7 +135,7 @@ class Portfolio:
         tactic.recent_seconds = _FADING * tactic.recent_seconds + seconds
         tactic.successes += min(saving, 1)
         tactic.seconds += seconds
-        tactic.debts[attempt.tier] += seconds / self._weight(tactic)
+        tactic.debts[attempt.tier] += seconds / self._weight(tactic) - attempt.debt
         self._stalls[attempt.tier] = 0.0 if saving >= 1 else stall + seconds
 
     def _weight(self, tactic: Tactic) -> float:

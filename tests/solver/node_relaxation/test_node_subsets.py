@@ -87,6 +87,20 @@ def test_time_goes_to_the_tactic_that_gains_and_is_shared_again_once_it_stalls()
     assert stalled[20] < 5 * stalled[100]
 
 
+def test_two_threads_choose_different_tactics():
+    tactics = [Tactic("dive", np.ones(500, dtype=bool), size, 1) for size in (80, 100)]
+    portfolio = Portfolio(tactics, np.random.default_rng(0))
+    assert [portfolio.choose(tier=1, seconds=1).tactic for _ in range(2)] == tactics
+
+
+def test_slow_first_program_delays_the_untried_tactics_of_its_kind():
+    pool = np.ones(500, dtype=bool)
+    slots = [Tactic("slots", pool, 100, 1, exact_seconds=0.8, seconds_per_node=0) for _ in range(2)]
+    portfolio = Portfolio([*slots, Tactic("dive", pool, 20, 1)], np.random.default_rng(0))
+    spent = run(portfolio, 3, lambda it: 3 if it.tactic.kind == "slots" else 0.05, lambda _: 0)
+    assert spent[100] == 3
+
+
 @pytest.mark.parametrize("nodes_in_time", [4, 60])
 def test_exact_programs_get_the_nodes_that_fit_their_time(nodes_in_time):
     tactic = Tactic("subset", np.ones(500, dtype=bool), 6, 1, exact_seconds=0.025)
