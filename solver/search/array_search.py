@@ -287,7 +287,9 @@ class ArraySearch:
             costs = candidate.costs[: self.n_tiers][: state.options.tiers]
             is_optimal = all(cost <= self._lower_bound(costs[:k]) for k, cost in enumerate(costs))
             state.deadline = self._end.reserving(_DECODING_MARGIN * seconds)
-            if is_optimal or monotonic() - self._decoded_at >= self._decoding_interval * seconds:
+            # Near the end, the last decoding will soon replace this one.
+            pause = min(monotonic() - self._decoded_at, 2 * state.deadline.remaining)
+            if is_optimal or pause >= self._decoding_interval * seconds:
                 self.commit_candidate()
                 # Other threads may have found a better solution meanwhile, unless this one is optimal.
                 candidate = None if is_optimal else self._candidate()

@@ -270,7 +270,7 @@ class _Scheduler:
         return self._baseline is not None and self._baseline.is_running
 
     def _next_turn(self, *, is_main: bool) -> _Turn | None:
-        """Choose a tier and a method. Only the main thread takes urgent turns first."""
+        """Choose a tier and a method. Unless plans go first, only the main thread takes urgent turns."""
         self._state.refresh_costs()
         if is_main:
             self._audit()
@@ -331,8 +331,9 @@ class _Scheduler:
         for turn in self._running:
             running[turn.tier] += turn.is_stalling * (now - turn.start)
         planned = _PLANNING_RATIO * (now - state.start) + _PLANNING_SWEEPS * state.sweep_seconds
+        n_threads = max(self.threads - self._is_core_lent, 1)
         return self._focus.standings(
-            gaps, state.costs, self.threads * min(state.deadline.at - now, planned), running
+            gaps, state.costs, n_threads * min(state.deadline.at - now, planned), running
         )
 
     def _for_plans(self, bids: list[_Bid], until_due: dict[int, float]) -> list[_Bid]:
@@ -368,7 +369,7 @@ class _Scheduler:
         account, budget = self._accounts[method, tier], method.first_budget(tier)
         # Tiers tend to be alike.
         weight = method.weight(tier) * success_rate([self._accounts[method, k] for k in range(tier + 1)])
-        is_urgent = is_main and method.is_urgent(tier)
+        is_urgent = (is_main or self._puts_plans_first) and method.is_urgent(tier)
         # A method that is not concurrent stops all threads, and one that is running uses some already.
         n_running = sum(turn.method is method and turn.tier == tier for turn in self._running)
         n_threads = 1 + n_running if method.concurrent else 1 + bool(self._helpers)
@@ -404,7 +405,10 @@ class _Scheduler:
         )
         is_notable = rise >= _NOTABLE_RISE * gap if self._puts_plans_first else tally.bounds > 0
         short_turn = _SHORT_SWEEPS * state.sweep_seconds if self._puts_plans_first else inf
-        account.record(seconds, saving=saving, has_raised_bound=is_notable, short_turn=short_turn)
+        # A turn that another thread's gain has cut short says nothing about its method.
+        is_overtaken = state.costs[: turn.tier + 1] != costs_before and seconds < turn.seconds / 2
+        if saving or not is_overtaken:
+            account.record(seconds, saving=saving, has_raised_bound=is_notable, short_turn=short_turn)
         if saving:
             self._focus.record_gain(turn.tier)
         if has_prepared:

@@ -180,7 +180,6 @@ class RoundSearch:
                 puts_plans_first=state.is_large,
                 focus=focus,
             )
-            state.commit_candidate()
             if state.interrupted or not any(state.gaps()):
                 return
 

@@ -384,3 +384,18 @@ def test_tier_that_has_gained_often_may_stall_for_longer(n_gains, is_patient):
         focus.record_gain(0)
     focus.record((5,), seconds=20)
     assert (focus.standings({0: 5}, (5,), seconds=100, running={})[0].patience > 0) == is_patient
+
+
+def test_turn_that_another_thread_cuts_short_does_not_count_as_a_failure():
+    class Overtaken(Idle):
+        def run(self, tier, deadline):
+            self.state.turns.append((self.state.now, self.name, tier, deadline.remaining))
+            self.state.open_gaps[tier] -= 1  # not credited to this method
+            self.state.refresh_costs()
+            return True
+
+    class Other(Idle):
+        name, time_weight = "other", 0.1
+
+    turns = FakeSearch(5, 0, 0).run(Overtaken, Other).turns
+    assert [(name, seconds) for _, name, _, seconds in turns] == [("idle", 0.25)] * 5
