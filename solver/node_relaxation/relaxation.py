@@ -205,13 +205,14 @@ class NodeRelaxation:
     ) -> bool:
         """Raise a tier's bound towards the `cost` of a plan; return whether more time could raise it.
 
-        It also publishes the tier's `capacity_prices`, once the linear form shows that capacity is scarce.
+        It also publishes the tier's `capacity_prices`, at the latest when the linear form hands over.
         The last iteration may go on until `overrun`. If it `serves_plans`, it makes a first `guide` from the
         linear form, and returns as soon as there is a first `solved_master`.
         """
         search = self._search_of(tuple(given), start)
         while self.bound(given) < cost and not deadline.expired:
             if search.patterns is None and self._is_linear_form_done(search, cost):
+                self._publish_prices(search.linear)
                 search.patterns = self._new_master(PatternMaster, given, start)
                 if search.estimate >= self._unavoidable_cost(given) - 1:  # else zero is the better start
                     search.patterns.take_prices(search.linear)
@@ -231,12 +232,20 @@ class NodeRelaxation:
             if serves_plans and search.solved and not was_solved:
                 return True
             if search.patterns is None and self.has_first_bound(given):
-                prices = search.linear.capacity_prices(self.model.demand.shape[1])
-                if search.estimate > self._unavoidable_cost(given) and prices.any():
-                    self._capacity_prices[len(given)] = prices
-                    if self._has_many_types:
-                        search.rounded = search.linear.rounded()
+                is_scarce = search.estimate > self._unavoidable_cost(given)
+                if is_scarce and self._publish_prices(search.linear) and self._has_many_types:
+                    search.rounded = search.linear.rounded()
         return True
+
+    def _publish_prices(self, linear: LinearMaster) -> bool:
+        """Store the dual values of the capacities; return whether any is positive.
+
+        Local search gains much from them, even if they are too rough for a bound.
+        """
+        prices = linear.capacity_prices(self.model.demand.shape[1])
+        if is_priced := bool(prices.any()):
+            self._capacity_prices[len(linear.given)] = prices
+        return is_priced
 
     def _publish(self, search: _TierSearch, cost: int, *, has_risen: bool) -> None:
         """Copy the pattern form for other threads if it can guide them, or its estimate `has_risen`."""
@@ -258,16 +267,13 @@ class NodeRelaxation:
         return master.objective + master.violation < cost - step * (1 - _TOLERANCE)
 
     def lags_behind(self, given: Sequence[int], cost: int) -> bool:
-        """Whether a plan's gap has narrowed so far that the bound may account for much of the rest."""
-        if (
-            not self.solved_master(given)
-            or (search := self._searches[len(given)]).iterations >= _LAG_ITERATIONS
-        ):
-            return False
+        """Whether the bound of a started tier may account for much of a plan's gap."""
+        search = self._searches[len(given)]
         master, bound = search.master, self.bound(given)
-        return cost < search.first_cost and master.objective + master.violation > bound + _LAG * (
-            cost - bound
-        )
+        if search.iterations >= _LAG_ITERATIONS or master.given != tuple(given):
+            return False
+        may_rise = master.objective + master.violation > bound + _LAG * (cost - bound)
+        return may_rise and (search.solved is None or cost < search.first_cost)
 
     def has_small_pods(self, given: Sequence[int], cost: int) -> bool:
         """Whether the linear form explains nearly all of a plan's cost, on many different nodes.

@@ -30,11 +30,12 @@ if TYPE_CHECKING:
 # Seconds of a first turn on the integer form, and more for each variable.
 _INTEGER_BUDGET: Final = 1.0
 _BUDGET_PER_VARIABLE: Final = 4e-4
-# Variables up to which branching often closes a tier within its first turn.
-_SMALL_FORM: Final = 10_000
+# Variables up to which branching often closes a tier within its first turn, and up to which it may.
+_SMALL_FORM: Final = 5_000
+_MEDIUM_FORM: Final = 10_000
 # The seconds of a first trial on a larger form.
 _TRIAL_SECONDS: Final = 1.5
-# The weight of a turn on a larger form: in the first open tier, which it may prove, and below that.
+# The weight unless the form is small: in the first open tier, which it may prove, and below that.
 _LARGE_WEIGHT: Final = 1.5
 _LARGE_WEIGHT_BELOW: Final = 0.3
 # Beyond this many, it cannot close a gap in useful time.
@@ -137,14 +138,17 @@ class ColumnGeneration(RelaxedMethod):
         )
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether the tier lacks a first bound, or its bound lags behind the plan."""
+        """Whether the tier lacks a first bound, or that lags behind the plan, which misguides dives."""
         if not self._urgent:
             return False
         if (relaxation := self._problem.relaxation(tier)) is None:
             return True
         has_time = self.state.deadline.remaining > _URGENT_UNTIL * self.state.tally(self.name).seconds
         *given, cost = self._problem.costs(tier)
-        return has_time and (not relaxation.has_first_bound(given) or relaxation.lags_behind(given, cost))
+        if not relaxation.has_first_bound(given):
+            return has_time
+        is_guide_enough = self._master(tier) is None and self._is_narrow(tier)
+        return has_time and not is_guide_enough and relaxation.lags_behind(given, cost)
 
     def prepares(self, tier: int) -> bool:
         """Whether the tier lacks a solution that can guide plans."""
@@ -257,7 +261,7 @@ class IntegerProgram(RelaxedMethod):
 
         A large form first gets a short trial if it is urgent, since presolve may remove most of it.
         """
-        if self._size(tier) > _SMALL_FORM and self.is_urgent(tier):
+        if self._size(tier) > _MEDIUM_FORM and self.is_urgent(tier):
             return _TRIAL_SECONDS
         return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * min(self._size(tier), _LARGEST_FORM)
 

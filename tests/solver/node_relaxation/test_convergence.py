@@ -39,3 +39,15 @@ def test_underpriced_nodes_do_not_spoil_the_first_bound_of_a_large_round():
     """With only a few long passes in each iteration, the bound stays far below this."""
     given = (0, 0, 0, 0, 237, 0, 23, 0, 627, 818, 106, 0)
     assert 380 <= bound_after(0.3, "stateful", given, cost=2255, nodes=1500) <= 2255
+
+
+def test_local_search_gets_dual_values_from_a_linear_form_that_hands_over_early(monkeypatch):
+    model = model_of(without_default_limits(ks.generate("fleet", 1, nodes=200, shape="saas").snapshot))
+    local = LocalSearch(model, ensure_compiled(search_kernel), seed=0)
+    relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
+    monkeypatch.setattr(relaxation, "has_first_bound", lambda _: False)
+    with metering():
+        local.construct(None, Deadline.after(0.2))
+        *given, cost = local.best.costs[:6]
+        relaxation.improve(given, cost, local.best.assignment, Deadline.after(0.3), NEVER)
+    assert relaxation.capacity_prices(given).any()
