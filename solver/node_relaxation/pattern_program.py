@@ -63,6 +63,10 @@ _SHARPENING_STEPS: Final = 3
 _FIRST_CONCAVITY: Final = 0.2
 _CONCAVITY_GROWTH: Final = 1.2
 _MAX_CONCAVITY: Final = 1.2
+# The LP gives up cost to make each node whole. So the concavity shrinks, down to a factor, if a dive has more
+# than this many nodes for each unit that it could gain.
+_NODES_PER_UNIT: Final = 25
+_MIN_CONCAVITY_SCALE: Final = 0.1
 # A weight within this of an integer counts as whole.
 _WHOLE_TOLERANCE: Final = 0.01
 # Patterns whose weights differ by less than this are taken in a random order.
@@ -234,10 +238,10 @@ class PatternProgram:
             if not (master.upper[variables].any() and self._may_gain):
                 return
 
-    def _sharpen(self, n_rounds: int, concavity: float, deadline: Deadline) -> float:
+    def _sharpen(self, n_rounds: int, concavity: float, scale: float, deadline: Deadline) -> float:
         """Run column generation while the concavity grows; return its next value."""
         for number in range(n_rounds):
-            self.master.set_concavity(concavity)
+            self.master.set_concavity(scale * concavity)
             if number:
                 self.master.improve_columns(_EFFORT, self._random, deadline)
             self.master.solve_restricted()
@@ -256,10 +260,11 @@ class PatternProgram:
         self._fix_minima(deadline)
         margin = max(self._max_cost - master.cost, 0)
         master.start_dive(min(1 + _CAUTION_PER_UNIT * margin * self._random.uniform(0, 2), _MAX_CAUTION))
-        concavity = _FIRST_CONCAVITY
+        scale = _NODES_PER_UNIT * (1 + margin) / int(master.multiplicity.sum())
+        concavity, scale = _FIRST_CONCAVITY, min(max(scale, _MIN_CONCAVITY_SCALE), 1.0)
         for _ in range(_SHARPENING_STEPS):
             if self._may_gain:
-                concavity = self._sharpen(_STEP_ROUNDS, concavity, deadline)
+                concavity = self._sharpen(_STEP_ROUNDS, concavity, scale, deadline)
         while (n_free := int(master.multiplicity.sum())) > n_left and self._may_gain:
             chosen = self._next_columns(n_free, deadline)[: n_free - n_left]
             patterns = master.columns.select(chosen)
@@ -267,7 +272,7 @@ class PatternProgram:
             self._fixed = self._fixed.joined(patterns)
             np.subtract.at(master.columns.weight, chosen, 1)
             master.fix(patterns)
-            concavity = self._sharpen(_STEP_ROUNDS, concavity, deadline)
+            concavity = self._sharpen(_STEP_ROUNDS, concavity, scale, deadline)
         return self._may_gain and (n_left > 0 or master.cost < self._max_cost + 0.5)
 
     def _next_columns(self, n_free: int, deadline: Deadline) -> Ints:
