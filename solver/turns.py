@@ -30,6 +30,8 @@ _NEARLY_CLOSED_GAP: Final = 0.02
 # plan is more likely to be optimal in a tier if the gap is narrow, or if it got there in few steps.
 _HALVING_DOUBT: Final = 24
 _MIN_WORTH_BELOW: Final = 0.15
+# From this product on, a tier will almost surely gain again, which undoes the gains below it.
+_UNSETTLED_DOUBT: Final = 200
 _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
 # The patience of all open tiers together, as a share of the time left. They divide it by their worth.
 _PATIENCE_SHARE: Final = 0.65
@@ -139,6 +141,17 @@ class Standing(NamedTuple):
     delay: float
 
 
+class _Timers(dict[int, tuple[tuple[int, ...], float]]):
+    """By tier: some costs, and the seconds that were added since they last changed."""
+
+    def seconds(self, tier: int, costs: tuple[int, ...]) -> float:
+        timed_costs, seconds = self.get(tier, ((), 0.0))
+        return seconds if timed_costs == costs else 0.0
+
+    def add(self, tier: int, costs: tuple[int, ...], seconds: float) -> None:
+        self[tier] = costs, self.seconds(tier, costs) + seconds
+
+
 class Focus:
     """Ranks the open tiers for the next turn.
 
@@ -146,25 +159,25 @@ class Focus:
     quickly with the stall, and is higher after many gains. A gain undoes much of the work on the tiers
     below. So the tiers are searched from the top, each until its stall exceeds its *patience*, a share of the
     time left but at least `min_patience`. After that, the stalls grow together, faster in the tiers that
-    are worth more.
+    are worth more. Below an *unsettled* tier, a gain is unlikely to last, so there it does not end a stall.
     """
 
     def __init__(self, min_patience: float) -> None:
         self._min_patience = min_patience
-        self._stalls: dict[int, tuple[tuple[int, ...], float]] = {}  # by tier: the costs, and their seconds
+        self._stalls, self._visits = _Timers(), _Timers()  # the second ignore a tier's own cost
         self._gains: Counter[int] = Counter()  # by tier
 
     def record_gain(self, tier: int) -> None:
         """Record a turn that has lowered a tier's cost."""
         self._gains[tier] += 1
 
-    def record(self, costs: tuple[int, ...], seconds: float) -> None:
-        """Record a turn without a gain on the last tier of some `costs`."""
-        self._stalls[len(costs) - 1] = costs, self._stall(costs) + seconds
-
-    def _stall(self, costs: tuple[int, ...]) -> float:
-        stalled_costs, seconds = self._stalls.get(len(costs) - 1, ((), 0.0))
-        return seconds if stalled_costs == costs else 0.0
+    def record(self, before: tuple[int, ...], after: tuple[int, ...], seconds: float) -> None:
+        """Record the time of a turn, with the costs down to its tier before and after it."""
+        tier = len(before) - 1
+        if before == after:
+            self._stalls.add(tier, after, seconds)
+        if before[:-1] == after[:-1]:
+            self._visits.add(tier, after[:-1], seconds)
 
     def forget(self, tier: int) -> None:
         """Give a tier its full patience again, since further methods can now work on it."""
@@ -177,15 +190,21 @@ class Focus:
 
         `seconds` is the time left of all threads together, and `running` that of each tier's running turns.
         """
-        doubts = (gap * max(self._gains[tier], 1) for tier, gap in gaps.items())
-        factors = (max(1 / (1 + doubt / _HALVING_DOUBT), _MIN_WORTH_BELOW) for doubt in doubts)
+        doubts = {tier: gap * max(self._gains[tier], 1) for tier, gap in gaps.items()}
+        factors = (max(1 / (1 + doubt / _HALVING_DOUBT), _MIN_WORTH_BELOW) for doubt in doubts.values())
+        often_gained = (tier for tier in gaps if self._gains[tier] >= _PROMISING_GAINS)
+        unsettled = next((tier for tier in often_gained if doubts[tier] >= _UNSETTLED_DOUBT), inf)
         worths = [max(worth, _MIN_WORTH) for worth in accumulate(factors, mul, initial=1.0)][:-1]
         standings, total_worth = {}, sum(worths)
         for tier, worth in zip(gaps, worths, strict=True):
             patience = seconds * _PATIENCE_SHARE * worth / total_worth
             promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
             patience = min(patience, max(promise * patience, _LATE_STALL * self._min_patience))
-            stall = self._stall(costs[: tier + 1]) + running.get(tier, 0.0)
+            stall = running.get(tier, 0.0) + (
+                self._visits.seconds(tier, costs[:tier])
+                if tier > unsettled
+                else self._stalls.seconds(tier, costs[: tier + 1])
+            )
             patience_left = max(max(patience, self._min_patience) - stall, 0.0)
             standings[tier] = Standing(patience_left, 0.0 if patience_left else stall / sqrt(promise * worth))
         return standings

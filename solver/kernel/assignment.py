@@ -26,6 +26,7 @@ from .items import (
     is_absent,
     is_victim,
     list_head,
+    random_below,
     region_list_of,
     was_pending,
 )
@@ -36,6 +37,7 @@ from .search_state import (
     COST_AMOUNT,
     COST_TIER,
     FOOTPRINT_CHANGE,
+    FOOTPRINT_WEIGHT,
     GANG,
     HARD,
     ITEM,
@@ -59,12 +61,15 @@ from .search_state import (
     PRESENT,
     QUORUM,
     STAYING_VICTIMS,
+    TEMPERATURE,
     TOTAL_OVERLOAD,
     SearchArrays,
 )
 
 # A footprint that grows by no more than this counts as unchanged.
 _FOOTPRINT_TOLERANCE: Final = 1e-9
+# The different values of a random fraction.
+_DRAWS: Final = 65_536
 
 
 def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
@@ -322,15 +327,26 @@ def limit_to_current_cost(s: SearchArrays) -> None:
     s.totals[MAX_FOOTPRINT_CHANGE] = _FOOTPRINT_TOLERANCE
 
 
-def is_no_worse(s: SearchArrays, tier: int) -> bool:
-    """Whether tiers 1 to `tier` cost less than their limits, or the same without a larger footprint."""
-    if s.scalars[KEEPS_LOWER_TIERS]:
-        tier = len(s.cost) - 1
-    if not within_limit(s, tier):
+def last_limited_tier(s: SearchArrays, tier: int) -> int:
+    """Return the last tier whose cost must keep its limit while `tier` is searched."""
+    return tier - 1 if s.totals[TEMPERATURE] > 0 else tier
+
+
+def is_acceptable(s: SearchArrays, tier: int) -> bool:
+    """Whether tiers 1 to `tier` cost less than their limits, or the same without a larger footprint.
+
+    While the search anneals, the cost of `tier` plus the weighted footprint may rise by a random amount,
+    whose mean is the temperature.
+    """
+    last_tier = len(s.cost) - 1 if s.scalars[KEEPS_LOWER_TIERS] else last_limited_tier(s, tier)
+    if not within_limit(s, last_tier):
         return False
-    for t in range(1, tier + 1):
+    for t in range(1, last_tier + 1):
         if s.cost[t] < s.cost_limit[t]:
             return True
+    if last_tier < tier:
+        rise = s.cost[tier] - s.cost_limit[tier] + s.totals[FOOTPRINT_WEIGHT] * s.totals[FOOTPRINT_CHANGE]
+        return bool(rise <= -s.totals[TEMPERATURE] * math.log((1 + random_below(s, _DRAWS)) / _DRAWS))
     return bool(s.totals[FOOTPRINT_CHANGE] <= s.totals[MAX_FOOTPRINT_CHANGE])
 
 

@@ -15,7 +15,8 @@ from .assignment import (
     can_move_alone,
     commit_or_undo,
     fits,
-    is_no_worse,
+    is_acceptable,
+    last_limited_tier,
     limit_to_current_cost,
     node_list_index,
     undo,
@@ -141,7 +142,7 @@ def _place_ejected_pods(s: SearchArrays, checkpoint: int, depth: int, tier: int)
 
 
 def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
-    """Insert an absent item or relocate a placed one; keep the result unless it is worse down to a tier."""
+    """Insert an absent item or relocate a placed one; keep the result if it `is_acceptable` in a tier."""
     limit_to_current_cost(s)
     s.scalars[CHAIN_NUMBER] += 1  # a chain never ejects a pod that it has placed itself
     s.scalars[EJECTS_PENDING_FREELY] = random_below(s, 2)  # if 1, ejecting a pending pod has almost no price
@@ -161,6 +162,6 @@ def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
         old_node = s.journal[k, OLD_NODE]
         if old_node != NONE and old_node != s.node[s.journal[k, ITEM]]:
             _refill(s, old_node, tier)
-    if within_limit(s, tier):
+    if within_limit(s, last_limited_tier(s, tier)):
         restore_victims_on_changed_nodes(s)
-    return commit_or_undo(s, s.scalars[N_OVERLOADED] == 0 and is_no_worse(s, tier))
+    return commit_or_undo(s, s.scalars[N_OVERLOADED] == 0 and is_acceptable(s, tier))

@@ -23,7 +23,7 @@ from .assignment import (
     can_move_alone,
     clear_journal,
     commit_or_undo,
-    is_no_worse,
+    is_acceptable,
     limit_to_current_cost,
     move,
     node_list_index,
@@ -216,7 +216,7 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
 def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
     """Try to lower the cost of a tier by inserting an absent item; return whether the cost fell.
 
-    If it does not fall, a different plan that is no worse is still committed.
+    If it does not fall, a different plan that `is_acceptable` is still committed.
     """
     s.scalars[STEPS] += 1
     limit_to_current_cost(s)
@@ -232,7 +232,7 @@ def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
     # No gain was found, so allow the old cost again. The repair can then afford to take another item out of
     # the plan, in exchange for the inserted one.
     s.cost_limit[tier] += 1
-    commit_or_undo(s, repair(s, tier, patience // 4) and is_no_worse(s, tier))
+    commit_or_undo(s, repair(s, tier, patience // 4) and is_acceptable(s, tier))
     return False
 
 
@@ -259,7 +259,7 @@ def replace(s: SearchArrays, item: int, other: int, tier: int, patience: int) ->
     if is_absent(s, item) or (other != item and not is_absent(s, other)):
         return False
     limit_to_current_cost(s)
-    s.totals[MAX_FOOTPRINT_CHANGE] = -_MIN_FOOTPRINT_GAIN  # for `is_no_worse`
+    s.totals[MAX_FOOTPRINT_CHANGE] = -_MIN_FOOTPRINT_GAIN  # for `is_acceptable`
     if other == item:
         remove(s, item)
     else:
@@ -274,4 +274,4 @@ def replace(s: SearchArrays, item: int, other: int, tier: int, patience: int) ->
     if has_entered and other != item and s.totals[FOOTPRINT_CHANGE] < 0:
         place_dependants(s, other)
     promising = has_entered and s.totals[FOOTPRINT_CHANGE] < 0 and within_limit(s, tier)
-    return commit_or_undo(s, promising and repair(s, tier, patience) and is_no_worse(s, tier))
+    return commit_or_undo(s, promising and repair(s, tier, patience) and is_acceptable(s, tier))

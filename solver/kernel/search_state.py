@@ -84,8 +84,10 @@ N_SCALARS: Final = 14
 # Entries of `SearchArrays.totals`.
 TOTAL_OVERLOAD: Final = 0  # over all nodes, weighted by `initial_penalty`
 FOOTPRINT_CHANGE: Final = 1  # the change of the footprint since `limit_to_current_cost`
-MAX_FOOTPRINT_CHANGE: Final = 2  # the largest such change that `is_no_worse` accepts
-N_TOTALS: Final = 3
+MAX_FOOTPRINT_CHANGE: Final = 2  # the largest such change that `is_acceptable` allows
+TEMPERATURE: Final = 3  # in units of the tier's cost; 0 unless the search anneals
+FOOTPRINT_WEIGHT: Final = 4  # what a unit of footprint then counts, in the same units
+N_TOTALS: Final = 5
 
 # Columns of `SearchArrays.counters`. The last four change during the search.
 RULE: Final = 0  # one of the rules below

@@ -29,6 +29,7 @@ from ..kernel.search_state import (
     AFFINITY,
     ANY_CARDS,
     EXCESS,
+    FOOTPRINT_WEIGHT,
     GANG_KEY,
     HARD,
     KEEPS_LOWER_TIERS,
@@ -40,9 +41,11 @@ from ..kernel.search_state import (
     STEPS,
     TARGET_CARDS,
     TARGET_NODE,
+    TEMPERATURE,
     TIER,
     TOTAL_OVERLOAD,
 )
+from .effort import FIRST_PATIENCE, QUICK_PATIENCE, Effort
 from .state import copy_state
 
 if TYPE_CHECKING:
@@ -55,18 +58,21 @@ if TYPE_CHECKING:
     from ..kernel.search_state import SearchArrays
     from ..kernel.tables import FloatMatrix, FloatVector
 
-# Repair steps without a gain after which an insertion fails: at first, in a quick search, when
-# matching another solution, and at most.
-_FIRST_PATIENCE: Final = 16
-_QUICK_PATIENCE: Final = 64
+# Repair steps without a gain after which an insertion fails, when matching another solution.
 _MATCHING_PATIENCE: Final = 2_048
-_MAX_PATIENCE: Final = 8_192
 # The usual steps of chains per step of insertion, and the same if gangs choose a domain, since only chains
-# move those. The ratio stays above the usual one divided by the range, and below the maximum.
+# move those.
 _CHAIN_RATIO: Final = 0.6
 _CHAIN_RATIO_FOR_GANGS: Final = 3.0
-_CHAIN_RANGE: Final = 5
-_MAX_CHAIN_RATIO: Final = 8.0
+# Annealing takes this share of a search's time, in which the temperature falls geometrically between two
+# values. Its patience and its steps of chains per step of insertion are constant.
+_ANNEALING_SHARE: Final = 0.85
+_FIRST_TEMPERATURE: Final = 0.4
+_LAST_TEMPERATURE: Final = 0.06
+_ANNEALING_PATIENCE: Final = 48
+_ANNEALING_CHAIN_RATIO: Final = 1.0
+# Capacity that is freed counts with this share of its dual value there, since only some of it gets used.
+_FREED_VALUE: Final = 0.6
 # The steps of one call of the kernel. The deadline is checked only between calls.
 _BATCH: Final = 8_000
 # The items of one call of the task `FILL`, which has no limit on steps.
@@ -180,48 +186,6 @@ class TierItems:
         )
 
 
-@dataclass
-class _Effort:
-    """How hard a tier is searched now.
-
-    `chain_ratio` is the steps of ejection chains per step of insertion, and tends to the `usual_ratio`.
-    `plateau` holds the costs and the assignment at which the last search ended; the next one resumes there if
-    the costs are still the best.
-    """
-
-    usual_ratio: float
-    chain_ratio: float = 0.5
-    patience: int = _FIRST_PATIENCE
-    fruitless_passes: int = 0
-    plateau: tuple[tuple[int, ...], Assignment] | None = None
-
-    def favour_better_operator(self, insertion_gain: int, chain_gain: int) -> None:
-        """Double the chains' steps if they gained more per step than insertions, and else halve them."""
-        factor = 2 if chain_gain > self.chain_ratio * insertion_gain else 0.5
-        self.chain_ratio = min(
-            max(factor * self.chain_ratio, self.usual_ratio / _CHAIN_RANGE), _MAX_CHAIN_RATIO
-        )
-
-    def escalate(self, *, quick: bool) -> bool:
-        """Choose the patience after a fruitless pass; return False once a `quick` search has run out of it.
-
-        A full search follows Luby's sequence, which gives each patience about the same time.
-        """
-        self.chain_ratio = self.usual_ratio * (self.chain_ratio / self.usual_ratio) ** 0.8
-        self.fruitless_passes += 1
-        if quick:
-            self.patience *= 2
-            return self.patience <= _QUICK_PATIENCE
-        self.patience = min(_QUICK_PATIENCE * _luby(self.fruitless_passes), _MAX_PATIENCE)
-        return True
-
-
-def _luby(position: int) -> int:
-    """Return a term of the sequence 1, 1, 2, 1, 1, 2, 4, 1, ..., counted from 1 (Luby et al., 1993)."""
-    power = 1 << (position.bit_length() - 1)
-    return power if position == 2 * power - 1 else _luby(position - power + 1)
-
-
 class Walk:
     """A search with its own state.
 
@@ -250,7 +214,7 @@ class Walk:
         self._last_tier = len(empty.cost) - 1
         has_domains = (empty.gangs[:-1, GANG_KEY] != NO_KEY).any()
         self._chain_ratio = _CHAIN_RATIO_FOR_GANGS if has_domains else _CHAIN_RATIO
-        self._efforts = [_Effort(self._chain_ratio) for _ in empty.cost]
+        self._efforts = [Effort(self._chain_ratio) for _ in empty.cost]
 
     @property
     def moves(self) -> int:
@@ -261,7 +225,7 @@ class Walk:
         """Forbid moving some items; they keep the nodes of each starting assignment."""
         if not np.array_equal(self.state.movable, ~pinned):
             self.state.movable[:] = ~pinned
-            self._efforts = [_Effort(self._chain_ratio) for _ in self.state.cost]
+            self._efforts = [Effort(self._chain_ratio) for _ in self.state.cost]
 
     def load(self, assignment: Assignment) -> Solution | None:
         """Return the solution of an assignment, or None if it breaks a constraint of the array model."""
@@ -420,25 +384,25 @@ class Walk:
             absent = np.intersect1d(items[s.node[items] == NONE], self._items.affecting_tier[upper])
             for item in self._random.permutation(absent)[:_MAX_BOUGHT, None]:
                 if s.cost[upper] > costs_to_match[upper - 1] and not deadline.expired:
-                    self._run(search.INSERT_AT_COST, item, tier, _QUICK_PATIENCE, extra_cost)
+                    self._run(search.INSERT_AT_COST, item, tier, QUICK_PATIENCE, extra_cost)
 
     def _regain(self, hinted: Ints, costs_to_match: tuple[int, ...], deadline: Deadline) -> None:
         """Place the `hinted` items that are absent, or others, until the first tiers have the given costs.
 
         No move may worsen any of those tiers. Each pass inserts the hinted items, then any item of the first
         tier that is still worse, and then runs chains from the hinted items that remain. The patience doubles
-        with each pass. Passes up to `_QUICK_PATIENCE` are made even if the costs match already, since they
+        with each pass. Passes up to `QUICK_PATIENCE` are made even if the costs match already, since they
         may find lower costs.
         """
         s = self.state
         tier = len(costs_to_match)
-        patience = _FIRST_PATIENCE
+        patience = FIRST_PATIENCE
         s.lower_bound[tier] = -1  # below every cost, so that the kernel does not stop early
         self._set_prices(costs_to_match[:-1])
         while patience <= _MATCHING_PATIENCE:
             absent = self._random.permutation(hinted[s.node[hinted] == NONE])
             worse_tiers = [t for t in range(1, tier + 1) if s.cost[t] > costs_to_match[t - 1]]
-            if not worse_tiers and patience > _QUICK_PATIENCE:
+            if not worse_tiers and patience > QUICK_PATIENCE:
                 return
             self._run(search.INSERT, absent, tier, patience, steps=_BATCH)
             if worse_tiers and worse_tiers[0] < tier:  # concentrate on that tier, with any of its items
@@ -462,18 +426,23 @@ class Walk:
         self._assign(effort.plateau[1] if effort.plateau and resumed else start.assignment)
         self._park(tier)
         if not resumed:
-            effort.patience = min(effort.patience, _QUICK_PATIENCE)
+            effort.patience = min(effort.patience, QUICK_PATIENCE)
             self._fill(tier, self._items.affecting_tier[tier], deadline)
-        self._search(tier, deadline.fraction(_TIER_SHARE), effort, quick=False)
+        end = deadline.fraction(_TIER_SHARE)
+        annealed = self._anneal(tier, end.fraction(_ANNEALING_SHARE)) if effort.anneals else None
+        self._search(tier, end, effort, quick=False)
+        if annealed and annealed.costs[:tier] < self._costs()[:tier]:
+            self._return_to(annealed.assignment)
         effort.plateau = self._costs()[:tier], Assignment(s.node.copy(), s.cards.copy())
         is_better = self._costs()[:tier] < costs_to_beat
+        effort.anneals ^= not is_better
         return self._rebuild(tier, start.assignment, deadline) if is_better else None
 
     def improve_in_place(self, start: Solution, tier: int, deadline: Deadline) -> Solution | None:
         """Search a tier with the lower tiers' items on their nodes. Only a move that gains may eject them."""
         self._assign(start.assignment)
         self.state.scalars[KEEPS_LOWER_TIERS] = 1
-        self._search(tier, deadline.fraction(_TIER_SHARE), _Effort(self._chain_ratio), quick=False)
+        self._search(tier, deadline.fraction(_TIER_SHARE), Effort(self._chain_ratio), quick=False)
         result = self._rebuild(tier, self._solution().assignment, deadline)
         self.state.scalars[KEEPS_LOWER_TIERS] = 0
         return result
@@ -506,8 +475,12 @@ class Walk:
         self.state.target[:, TARGET_CARDS] = assignment.cards
 
     def _assign(self, assignment: Assignment) -> None:
-        self._set_targets(assignment)
         self.state.parked[:] = False
+        self._return_to(assignment)
+
+    def _return_to(self, assignment: Assignment) -> None:
+        """Assign all items, and keep the marks of the parked ones."""
+        self._set_targets(assignment)
         self._run(search.ASSIGN, self._all)
 
     def _park(self, tier: int) -> None:
@@ -542,13 +515,12 @@ class Walk:
             if s.cost[tier] > self._lower_bound(self._costs()[: tier - 1]):
                 before = self._solution()
                 self._search(
-                    tier, deadline.fraction(_LOWER_TIER_SHARE), _Effort(self._chain_ratio), quick=True
+                    tier, deadline.fraction(_LOWER_TIER_SHARE), Effort(self._chain_ratio), quick=True
                 )
                 # Undo a search without a gain. It has only moved away from the hint, which suits the lower
                 # tiers.
                 if self._costs()[:tier] == before.costs[:tier]:
-                    self._set_targets(before.assignment)
-                    self._run(search.ASSIGN, self._all)
+                    self._return_to(before.assignment)
         s.parked[:] = False
         self._fill(self._last_tier + 1, np.flatnonzero(s.initial_node != NONE), deadline)
         return self._solution() if self._run(search.ENFORCE_PREEMPTORS, _NO_ITEMS) else None
@@ -585,10 +557,10 @@ class Walk:
     def _is_over(self, tier: int, deadline: Deadline) -> bool:
         return bool(self.state.cost[tier] <= self.state.lower_bound[tier]) or deadline.expired
 
-    def _search(self, tier: int, deadline: Deadline, effort: _Effort, *, quick: bool) -> None:
+    def _search(self, tier: int, deadline: Deadline, effort: Effort, *, quick: bool) -> None:
         """Alternate passes of insertions and of chains, changing the patience after passes without a gain.
 
-        A `quick` search ends at `_QUICK_PATIENCE`. Otherwise it goes on until the deadline or the bound.
+        A `quick` search ends at `QUICK_PATIENCE`. Otherwise it goes on until the deadline or the bound.
         """
         s, candidates = self.state, self._items.affecting_tier[tier]
         candidates = candidates[s.movable[candidates]]
@@ -612,6 +584,35 @@ class Walk:
             elif not (replaced or deadline.expired or effort.escalate(quick=quick)):
                 return
 
+    def _anneal(self, tier: int, deadline: Deadline) -> Solution:
+        """Search with moves that may raise the tier's cost; return the best solution on the way.
+
+        The state stays at the last one, from which a short `_search` often gets further.
+        """
+        s, candidates = self.state, self._items.affecting_tier[tier]
+        candidates, best, seconds = candidates[s.movable[candidates]], self._solution(), deadline.remaining
+        s.lower_bound[tier] = self._lower_bound(best.costs[: tier - 1])
+
+        def keep_best_and_cool() -> None:
+            nonlocal best
+            if self._costs()[:tier] <= best.costs[:tier]:
+                best = self._solution()
+            s.lower_bound[tier] = self._lower_bound(self._costs()[: tier - 1])
+            heat = (_FIRST_TEMPERATURE / _LAST_TEMPERATURE) ** (deadline.remaining / seconds)
+            s.totals[TEMPERATURE] = _LAST_TEMPERATURE * heat
+
+        while len(candidates) and 0 < seconds < math.inf and not self._is_over(tier, deadline):
+            first_step = int(s.scalars[STEPS])
+            keep_best_and_cool()
+            if self._set_prices(self._costs()[: tier - 1]):
+                self._replace(tier, _ANNEALING_PATIENCE, deadline)
+            self._insert(tier, candidates, _ANNEALING_PATIENCE, deadline)
+            keep_best_and_cool()
+            steps = max(int(s.scalars[STEPS]) - first_step, _MIN_STEPS_PER_PATIENCE * _ANNEALING_PATIENCE)
+            self._run_chains(tier, candidates, int(_ANNEALING_CHAIN_RATIO * steps), deadline)
+        s.totals[TEMPERATURE] = 0
+        return best
+
     def _run_chains(self, tier: int, candidates: Ints, steps: int, deadline: Deadline) -> None:
         """Run ejection chains from the absent candidates for about `steps` steps."""
         s = self.state
@@ -634,7 +635,9 @@ class Walk:
                 # Scale them so that, on a mean node, load costs `_PRICE_WEIGHT` times as much as overload.
                 overload_price = s.initial_penalty[: prices.shape[1]]  # of one unit, by dimension
                 relative = (prices / overload_price).sum(axis=1)  # by node
-                s.dual_price[:, : prices.shape[1]] = prices * _PRICE_WEIGHT / relative[relative > 0].mean()
+                scale = _PRICE_WEIGHT / relative[relative > 0].mean()
+                s.dual_price[:, : prices.shape[1]] = prices * scale
+                s.totals[FOOTPRINT_WEIGHT] = _FREED_VALUE / scale
                 self._footprint = _min_footprints(s)
         return prices is not None
 

@@ -45,7 +45,7 @@ class LocalSearchMethod(Method):
     """A turn of local search. The first one starts the engines."""
 
     name = "local search"
-    time_weight = 2.0
+    time_weight = 6.0
     concurrent = True
 
     def __init__(self, state: SearchState, arrays: ArraySearch, baseline: Baseline | None = None) -> None:
@@ -70,12 +70,12 @@ class LocalSearchMethod(Method):
         return tier < self._arrays.n_tiers and not self._arrays.is_unavailable
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether it has yet to start, or to search a tier now that this has dual values."""
+        """Whether it has yet to start or to use a tier's first dual values, or its last turn there gained."""
         arrays = self._arrays
         if tier not in self._stalled and (relaxation := arrays.relaxation) is not None:
             given = arrays.array_costs(self.state.costs[:tier])
             return relaxation.has_first_bound(given) and not relaxation.can_round(given)
-        return not arrays.has_constructed
+        return not (arrays.has_constructed and self._stalled.get(tier, True))
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
@@ -93,14 +93,14 @@ class LocalSearchMethod(Method):
             return True  # after a `restart`, a later turn may gain
         # Starting the engines does not count.
         deadline = Deadline.after(max(min(budget, self.state.deadline.remaining), min_seconds))
-        improved = False
+        improved, before = False, self._arrays.array_costs(self.state.costs[: tier + 1])
         with search_lock_released():
             if self._arrays.has_constructed:
                 improved = local.improve(tier + 1, deadline)
             elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
         if self._arrays.has_constructed:
-            self._stalled[tier] = not improved
+            self._stalled[tier] = not (improved and local.best and local.best.costs[: tier + 1] < before)
         self._arrays.has_constructed = True
         self.state.record_improvement(improved)
         return local.best is not None

@@ -413,8 +413,8 @@ class _Scheduler:
             self._focus.record_gain(turn.tier)
         if has_prepared:
             self._focus.forget(turn.tier)
-        elif turn.is_stalling and state.costs[: turn.tier + 1] == costs_before:
-            self._focus.record(costs_before, seconds)
+        elif turn.is_stalling:
+            self._focus.record(costs_before, state.costs[: turn.tier + 1], seconds)
 
     @contextmanager
     def released(self, turn: _Turn, *, needs_costs_above: bool) -> Iterator[None]:

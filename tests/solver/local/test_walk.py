@@ -11,7 +11,7 @@ from kubestow.runtime.deadline import NEVER, Deadline
 from kubestow.runtime.work import metering
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.kernel.search import INSERT_AT_COST
-from kubestow.solver.local.walk import _luby
+from kubestow.solver.local.effort import _luby
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.array_search import new_local_search
 
