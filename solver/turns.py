@@ -29,7 +29,7 @@ _NEARLY_CLOSED_GAP: Final = 0.02
 # A gain in the next open tier is worth half as much as one in a tier whose gap times its gains is this. A
 # plan is more likely to be optimal in a tier if the gap is narrow, or if it got there in few steps.
 _HALVING_DOUBT: Final = 24
-_MIN_WORTH_BELOW: Final = 0.15
+_WORTH_BELOW: Final = (0.15, 0.75)  # the range of that factor
 # From this product on, a tier will almost surely gain again, which undoes the gains below it.
 _UNSETTLED_DOUBT: Final = 200
 _MIN_WORTH: Final = 1e-100  # below hundreds of open tiers, the product would round to 0
@@ -39,6 +39,8 @@ _PATIENCE_SHARE: Final = 0.65
 _PROMISING_GAINS: Final = 3
 # That reduction stops at this multiple of `min_patience`.
 _LATE_STALL: Final = 3
+# Gains come at growing intervals, so a tier's patience is at least this multiple of the time up to its last.
+_PATIENCE_AFTER_GAINS: Final = 1.5
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
 # factor.
@@ -135,10 +137,14 @@ def success_rate(accounts: Sequence[Account]) -> float:
 
 
 class Standing(NamedTuple):
-    """The seconds of `patience` that a tier has left. Once they are used up, it has a `delay`."""
+    """The seconds of `patience` that a tier has left. Once they are used up, it has a `delay`.
+
+    `share` is its part of the time left, by its worth.
+    """
 
     patience: float
     delay: float
+    share: float
 
 
 class _Timers(dict[int, tuple[tuple[int, ...], float]]):
@@ -182,6 +188,7 @@ class Focus:
     def forget(self, tier: int) -> None:
         """Give a tier its full patience again, since further methods can now work on it."""
         self._stalls.pop(tier, None)
+        self._visits.pop(tier, None)
 
     def standings(
         self, gaps: Mapping[int, int], costs: tuple[int, ...], seconds: float, running: Mapping[int, float]
@@ -191,20 +198,21 @@ class Focus:
         `seconds` is the time left of all threads together, and `running` that of each tier's running turns.
         """
         doubts = {tier: gap * max(self._gains[tier], 1) for tier, gap in gaps.items()}
-        factors = (max(1 / (1 + doubt / _HALVING_DOUBT), _MIN_WORTH_BELOW) for doubt in doubts.values())
+        least, most = _WORTH_BELOW
+        factors = (min(max(1 / (1 + doubt / _HALVING_DOUBT), least), most) for doubt in doubts.values())
+        worths = [max(worth, _MIN_WORTH) for worth in accumulate(factors, mul, initial=1.0)][:-1]
         often_gained = (tier for tier in gaps if self._gains[tier] >= _PROMISING_GAINS)
         unsettled = next((tier for tier in often_gained if doubts[tier] >= _UNSETTLED_DOUBT), inf)
-        worths = [max(worth, _MIN_WORTH) for worth in accumulate(factors, mul, initial=1.0)][:-1]
         standings, total_worth = {}, sum(worths)
         for tier, worth in zip(gaps, worths, strict=True):
-            patience = seconds * _PATIENCE_SHARE * worth / total_worth
+            visit = self._visits.seconds(tier, costs[:tier])
+            stall = visit if tier > unsettled else self._stalls.seconds(tier, costs[: tier + 1])
+            share = seconds * worth / total_worth
+            patience = _PATIENCE_SHARE * share
             promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
             patience = min(patience, max(promise * patience, _LATE_STALL * self._min_patience))
-            stall = running.get(tier, 0.0) + (
-                self._visits.seconds(tier, costs[:tier])
-                if tier > unsettled
-                else self._stalls.seconds(tier, costs[: tier + 1])
-            )
-            patience_left = max(max(patience, self._min_patience) - stall, 0.0)
-            standings[tier] = Standing(patience_left, 0.0 if patience_left else stall / sqrt(promise * worth))
+            patience = max(patience, self._min_patience, _PATIENCE_AFTER_GAINS * (visit - stall))
+            stall += running.get(tier, 0.0)
+            delay = 0.0 if stall < patience else stall / (sqrt(promise) * worth)
+            standings[tier] = Standing(max(patience - stall, 0.0), delay, share)
         return standings

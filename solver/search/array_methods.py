@@ -39,6 +39,8 @@ _SHARE_WITHOUT_GANGS: Final = 0.5
 # every tier. It gets one sweep however late it is: if greedy's plan wins, the output is built a second time.
 _SWEEPS_WITHOUT_GREEDY: Final = 4
 _FEW_SWEEPS: Final = 12
+# The first budget of local search after a turn without a gain.
+_STALLED_SWEEPS: Final = 2
 
 
 class LocalSearchMethod(Method):
@@ -78,8 +80,8 @@ class LocalSearchMethod(Method):
         return not (arrays.has_constructed and self._stalled.get(tier, True))
 
     def first_budget(self, tier: int) -> float:
-        """Return a time that grows with the round."""
-        return self.state.sweep_seconds
+        """Return a time that grows with the round. Annealing needs more than the first descent."""
+        return self.state.sweep_seconds * (_STALLED_SWEEPS if self._stalled.get(tier) else 1)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Build a first solution, or improve the best one; return whether another turn may gain."""

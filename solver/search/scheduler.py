@@ -296,7 +296,8 @@ class _Scheduler:
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
             return None
-        _, tier, is_routine, _, rank, wanted_seconds = min(self._for_plans(bids, until_due) or bids)
+        preferred = self._for_plans(bids, until_due, standings) if self._puts_plans_first else bids
+        _, tier, is_routine, _, rank, wanted_seconds = min(preferred or bids)
         # It gets all of the time, unless something else could use some.
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
@@ -336,18 +337,24 @@ class _Scheduler:
             gaps, state.costs, n_threads * min(state.deadline.at - now, planned), running
         )
 
-    def _for_plans(self, bids: list[_Bid], until_due: dict[int, float]) -> list[_Bid]:
+    def _for_plans(
+        self, bids: list[_Bid], until_due: dict[int, float], standings: dict[int, Standing]
+    ) -> list[_Bid]:
         """Return the bids that go before the others if the search puts plans first."""
-        if not self._puts_plans_first:
-            return bids
         sweep = self._state.sweep_seconds
         budget = {bid: self._methods[bid.rank].first_budget(bid.tier) for bid in bids}
         bids = [bid for bid in bids if budget[bid] <= max(until_due[bid.tier], sweep)]
         if min(until_due.values()) < sweep / 2:
             return [bid for bid in bids if self._methods[bid.rank].gives_plans]
         short = [bid for bid in bids if budget[bid] <= _LONG_SWEEPS * sweep]
+        bids = [bid for bid in bids if bid in short or self._is_worth(bid, budget[bid], standings)]
         is_long_next = bool(bids) and min(bids).is_routine and min(bids) not in short
         return [bid for bid in short if is_long_next and not bid.is_routine] or bids
+
+    def _is_worth(self, bid: _Bid, budget: float, standings: dict[int, Standing]) -> bool:
+        """Whether a tier deserves a long turn. A method that is not concurrent stops all threads."""
+        n_threads = 1 if self._methods[bid.rank].concurrent else self.threads
+        return bid.tier == min(standings) or n_threads * budget <= standings[bid.tier].share
 
     def _free_pairs(self, *, is_main: bool) -> Iterator[tuple[int, int]]:
         """Yield the position of each method with each open tier on which this thread could run it now."""
