@@ -39,8 +39,6 @@ _PATIENCE_SHARE: Final = 0.65
 _PROMISING_GAINS: Final = 3
 # That reduction stops at this multiple of `min_patience`.
 _LATE_STALL: Final = 3
-# Gains come at growing intervals, so a tier's patience is at least this multiple of the time up to its last.
-_PATIENCE_AFTER_GAINS: Final = 1.5
 
 # What each unit of cost that a method saves in a turn adds to the factor on its weight, and the largest
 # factor.
@@ -211,7 +209,8 @@ class Focus:
             patience = _PATIENCE_SHARE * share
             promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
             patience = min(patience, max(promise * patience, _LATE_STALL * self._min_patience))
-            patience = max(patience, self._min_patience, _PATIENCE_AFTER_GAINS * (visit - stall))
+            # Gains come at growing intervals, so a tier may stall for as long as it took to make them.
+            patience = max(patience, self._min_patience, min(visit - stall, share))
             stall += running.get(tier, 0.0)
             delay = 0.0 if stall < patience else stall / (sqrt(promise) * worth)
             standings[tier] = Standing(max(patience - stall, 0.0), delay, share)

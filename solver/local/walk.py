@@ -64,13 +64,12 @@ _MATCHING_PATIENCE: Final = 2_048
 # move those.
 _CHAIN_RATIO: Final = 0.6
 _CHAIN_RATIO_FOR_GANGS: Final = 3.0
-# Annealing takes this share of a search's time, in which the temperature falls geometrically between two
-# values. Its patience and its steps of chains per step of insertion are constant.
+# Annealing takes this share of a search's time, with a constant patience.
 _ANNEALING_SHARE: Final = 0.85
-_FIRST_TEMPERATURE: Final = 0.4
-_LAST_TEMPERATURE: Final = 0.06
-_ANNEALING_PATIENCE: Final = 48
-_ANNEALING_CHAIN_RATIO: Final = 1.0
+_ANNEALING_PATIENCE: Final = 96
+# It draws its first temperature from a range, since gangs need more than single pods, and cools by a factor.
+_FIRST_TEMPERATURES: Final = (0.5, 5.0)
+_COOLING: Final = 12
 # Capacity that is freed counts with this share of its dual value there, since only some of it gets used.
 _FREED_VALUE: Final = 0.6
 # The steps of one call of the kernel. The deadline is checked only between calls.
@@ -592,14 +591,14 @@ class Walk:
         s, candidates = self.state, self._items.affecting_tier[tier]
         candidates, best, seconds = candidates[s.movable[candidates]], self._solution(), deadline.remaining
         s.lower_bound[tier] = self._lower_bound(best.costs[: tier - 1])
+        temperature = math.exp(self._random.uniform(*np.log(_FIRST_TEMPERATURES)))
 
         def keep_best_and_cool() -> None:
             nonlocal best
             if self._costs()[:tier] <= best.costs[:tier]:
                 best = self._solution()
             s.lower_bound[tier] = self._lower_bound(self._costs()[: tier - 1])
-            heat = (_FIRST_TEMPERATURE / _LAST_TEMPERATURE) ** (deadline.remaining / seconds)
-            s.totals[TEMPERATURE] = _LAST_TEMPERATURE * heat
+            s.totals[TEMPERATURE] = temperature * _COOLING ** (deadline.remaining / seconds - 1)
 
         while len(candidates) and 0 < seconds < math.inf and not self._is_over(tier, deadline):
             first_step = int(s.scalars[STEPS])
@@ -609,7 +608,7 @@ class Walk:
             self._insert(tier, candidates, _ANNEALING_PATIENCE, deadline)
             keep_best_and_cool()
             steps = max(int(s.scalars[STEPS]) - first_step, _MIN_STEPS_PER_PATIENCE * _ANNEALING_PATIENCE)
-            self._run_chains(tier, candidates, int(_ANNEALING_CHAIN_RATIO * steps), deadline)
+            self._run_chains(tier, candidates, int(self._chain_ratio * steps), deadline)
         s.totals[TEMPERATURE] = 0
         return best
 
