@@ -6,7 +6,8 @@ state's `cost` counts breaches of hard limits.
 
 There are two operators. An *insertion* overloads a node and then *repairs* that by moving other pods. An
 *ejection chain* takes out the pods in the way, and places those in turn. Effort is counted in *steps* of
-either, and *patience* is the number of steps that a repair may take without a gain.
+either, and *patience* is the number of steps that a repair may take without a gain. Neither raises the tier's
+cost, except while the search *anneals*.
 
 An *item* is a pod that the search decides on. It is *absent* if its node is `NONE`, which equals the array
 model's `OUT`. Its *footprint* is its load at the dual prices of the capacities. `solver.kernel.search_state`

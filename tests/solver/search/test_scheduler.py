@@ -221,7 +221,7 @@ def patience(gaps, seconds, n_gains=0):
     for stall in range(1_000):
         if not focus.standings(gaps, (9,) * len(gaps), seconds, {})[0].patience:
             return stall
-        focus.record((9,), seconds=1)
+        focus.record((9,), (9,), seconds=1)
     return None
 
 
@@ -242,7 +242,7 @@ def test_a_tier_that_has_gained_often_may_stall_longer_but_leaves_time_for_the_o
 )
 def test_the_focus_returns_to_a_tier_after_a_gain_in_it_or_above(costs, is_delayed):
     focus = Focus(min_patience=1)
-    focus.record((9, 9), seconds=5)
+    focus.record((9, 9), (9, 9), seconds=5)
     standings = focus.standings({1: 1, 2: 1}, costs, 10, {})
     assert (standings[1].delay > standings[2].delay) == is_delayed
 
@@ -299,8 +299,8 @@ def test_open_tiers_share_less_patience_than_the_time_left():
 
 def test_of_two_equally_stalled_tiers_the_higher_goes_first():
     focus = Focus(min_patience=1)
-    focus.record((9,), seconds=5)
-    focus.record((9, 9), seconds=5)
+    focus.record((9,), (9,), seconds=5)
+    focus.record((9, 9), (9, 9), seconds=5)
     standings = focus.standings({0: 1, 1: 500}, (9, 9), 10, {})
     assert 0 < standings[0].delay < standings[1].delay
 
@@ -382,7 +382,7 @@ def test_tier_that_has_gained_often_may_stall_for_longer(n_gains, is_patient):
     focus = Focus(min_patience=1)
     for _ in range(n_gains):
         focus.record_gain(0)
-    focus.record((5,), seconds=20)
+    focus.record((5,), (5,), seconds=20)
     assert (focus.standings({0: 5}, (5,), seconds=100, running={})[0].patience > 0) == is_patient
 
 
@@ -399,3 +399,39 @@ def test_turn_that_another_thread_cuts_short_does_not_count_as_a_failure():
 
     turns = FakeSearch(5, 0, 0).run(Overtaken, Other).turns
     assert [(name, seconds) for _, name, _, seconds in turns] == [("idle", 0.25)] * 5
+
+
+def test_tier_that_gained_late_may_stall_for_as_long_again_within_its_share():
+    def patience_after(gaining_seconds):
+        focus = Focus(min_patience=1)
+        focus.record((10,), (9,), gaining_seconds)
+        return focus.standings({0: 5, 1: 5}, (9, 9), 100, {})[0]
+
+    assert patience_after(1).patience < patience_after(30).patience == 30
+    assert patience_after(500).patience == patience_after(500).share < 100
+
+
+@pytest.mark.parametrize("gap_above, is_delayed", [(2, False), (100, True)])
+def test_gains_keep_the_focus_on_a_tier_unless_a_gain_above_will_undo_them(gap_above, is_delayed):
+    focus = Focus(min_patience=1)
+    for _ in range(3):
+        focus.record_gain(0)
+    focus.record((9, 10), (9, 9), seconds=20)
+    assert (focus.standings({0: gap_above, 1: 5}, (9, 9), 20, {})[1].delay > 0) == is_delayed
+
+
+def test_stalled_tiers_get_less_time_the_lower_they_are_however_narrow_the_gaps():
+    seconds = FakeSearch(1, 1, 1).run(Idle, puts_plans_first=True).seconds()
+    assert seconds[0] > seconds[1] > seconds[2]
+
+
+def test_a_long_turn_runs_only_on_a_tier_whose_share_of_the_time_covers_it():
+    class Slow(Idle):
+        name, time_weight = "slow", 100
+
+        def first_budget(self, tier):
+            return LIMIT / 5
+
+    turns = FakeSearch(500, 500, 500).run(Idle, Slow, puts_plans_first=True).turns
+    assert {tier for _, name, tier, _ in turns if name == "slow"} == {0}
+    assert {tier for _, name, tier, _ in turns if name == "idle"} == {0, 1, 2}
