@@ -95,14 +95,15 @@ class LocalSearchMethod(Method):
             return True  # after a `restart`, a later turn may gain
         # Starting the engines does not count.
         deadline = Deadline.after(max(min(budget, self.state.deadline.remaining), min_seconds))
-        improved, before = False, self._arrays.array_costs(self.state.costs[: tier + 1])
+        improved, start = False, local.best
         with search_lock_released():
             if self._arrays.has_constructed:
                 improved = local.improve(tier + 1, deadline)
             elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
-        if self._arrays.has_constructed:
-            self._stalled[tier] = not (improved and local.best and local.best.costs[: tier + 1] < before)
+        if self._arrays.has_constructed and start and (best := local.best):
+            # A gain in a lower tier alone does not count.
+            self._stalled[tier] = not (improved and best.costs[: tier + 1] < start.costs[: tier + 1])
         self._arrays.has_constructed = True
         self.state.record_improvement(improved)
         return local.best is not None

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from support.builders.core import cluster, node, pod
+from support.builders.core import cluster, group, node, pod
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
@@ -89,3 +89,25 @@ def test_an_insertion_at_the_cost_of_a_low_tier_spares_the_tiers_between(extra_c
             walk.load(assignment_of(search.model, Outcome()))
             walk._run(INSERT_AT_COST, np.array([0]), 4, 64, extra_cost)  # noqa: SLF001
     assert tuple(walk.state.cost[1:5]) == expected_costs
+
+
+def test_annealing_leaves_a_local_optimum_and_spares_the_tier_above():
+    """Beside `high`, the node holds one gang of three pods, or two gangs of two."""
+    index = build_cluster(
+        cluster(
+            node("a", cpu="14"),
+            pod("high").req(cpu="2").priority(9),
+            *(group(name, gang=size) for name, size in {"three": 3, "first": 2, "second": 2}.items()),
+            pod("three").req(cpu="4").member("three").times(3),
+            *(pod(name).req(cpu="3").member(name).times(2) for name in ("first", "second")),
+        )
+    )
+    placed = {number: 0 for key, number in index.pod_index.items() if "three" in key or "high" in key}
+    with metering():
+        search = new_local_search(build_problem(index), SolveOptions(), NEVER)
+        search.load(assignment_of(search.model, Outcome(placed=placed)), NEVER)
+        tier, absent = search.model.costs.names.index("scheduled[priority=0]") + 1, []
+        for _ in range(4):
+            search.improve(tier, Deadline.after(0.05))
+            absent.append((search.best.costs[0], search.best.costs[tier - 1]))
+    assert (absent[0], absent[-1]) == ((0, 4), (0, 3))  # the first turn does not anneal
