@@ -184,12 +184,12 @@ class ArraySearch:
             else 0
         )
 
-    def is_searching_tier(self, tier: int) -> bool:
-        """Whether local search is running, and describes a tier for nearly all pods."""
+    def is_searching_tier(self, tier: int, max_pinned: float = _MAX_PINNED) -> bool:
+        """Whether local search is running, and describes a tier for all but a share of the pods."""
         if self.local is None or tier >= self.n_tiers:
             return False
         pending = self.local.model.class_size[: self.local.model.n_pod_classes]
-        return bool(pending @ self.local.pinned[: len(pending)] <= _MAX_PINNED * pending.sum())
+        return bool(pending @ self.local.pinned[: len(pending)] <= max_pinned * pending.sum())
 
     def start(self) -> bool:
         """Start both engines if their kernels are ready; return whether they run."""

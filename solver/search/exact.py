@@ -74,23 +74,38 @@ def require_usable_methods(cluster: Cluster, options: SolveOptions) -> None:
 
 
 class ModelMethod(Method):
-    """A method on the CP-SAT model. `is_searched_locally` says whether local search handles a tier."""
+    """A method on the CP-SAT model.
+
+    `is_searched_locally` says whether local search handles a tier, and `is_fully_searched` whether it may
+    move every pod there.
+    """
 
     def __init__(
-        self, state: SearchState, is_searched_locally: Callable[[int], bool] = lambda _: False
+        self,
+        state: SearchState,
+        is_searched_locally: Callable[[int], bool] = lambda _: False,
+        *,
+        is_fully_searched: Callable[[int], bool] = lambda _: False,
     ) -> None:
         super().__init__(state)
-        self._is_searched_locally = is_searched_locally
+        self._is_searched_locally, self._is_fully_searched = is_searched_locally, is_fully_searched
 
     def applies(self, tier: int) -> bool:
         """Whether the model is small enough to build. The limit is lower if local search needs the time."""
         state = self.state
-        if state.too_large or not state.is_encoded(state.names[tier]):
+        if state.too_large or not state.is_encoded(state.names[tier]) or self._is_outmatched(tier):
             return False
         is_local, would_delay = self._is_searched_locally(tier), self._would_delay_local_search(tier)
         if state.estimated_variables > state.params.huge_model:
             return not (is_local or would_delay)
         return not (state.is_large and is_local and would_delay)
+
+    def _is_outmatched(self, tier: int) -> bool:
+        """Whether its turn would stop all threads for a wide gap, here or above, that suits them better."""
+        state = self.state
+        if state.estimated_variables <= state.params.medium_model or not self._is_fully_searched(tier):
+            return False
+        return any(map(has_wide_gap, state.costs[: tier + 1], state.gaps()))
 
     def _would_delay_local_search(self, tier: int) -> bool:
         """Whether building the model would stop all threads while a tier above has a wide gap.
@@ -147,8 +162,10 @@ class WholeModel(ModelMethod):
         state: SearchState,
         is_searched_locally: Callable[[int], bool] = lambda _: False,
         suits_local_search: Callable[[int], bool] = lambda _: False,
+        *,
+        is_fully_searched: Callable[[int], bool] = lambda _: False,
     ) -> None:
-        super().__init__(state, is_searched_locally)
+        super().__init__(state, is_searched_locally, is_fully_searched=is_fully_searched)
         self._suits_local_search = suits_local_search
         self.time_weight = 0.5 if state.is_large else 2.0
         self._searched_tiers: set[int] = set()
@@ -159,7 +176,9 @@ class WholeModel(ModelMethod):
         n_variables, _ = state.size  # 0 until the model is built
         is_small = max(state.estimated_variables, n_variables) <= state.params.huge_model
         is_needed = not (state.options.uses(LOCAL_SEARCH) or state.too_large)
-        return (is_small or is_needed) and state.is_encoded(state.names[tier])
+        return (
+            (is_small or is_needed) and state.is_encoded(state.names[tier]) and not self._is_outmatched(tier)
+        )
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the model is small, and all tiers above are proven."""

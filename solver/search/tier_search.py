@@ -11,6 +11,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ...models.lazy_dataclass import dataclass
+from ...models.tiers import FALLBACK
 from ...outcomes.bound import Source
 from ...outcomes.default_limits import greedy_harm
 from ...outcomes.measures.custom_tiers import custom_tiers, reported_bound
@@ -117,12 +118,17 @@ class RoundSearch:
         def is_searched_locally(tier: int) -> bool:
             return arrays.is_searching_tier(tier) or linear_costs(state, tier) is not None
 
+        def is_fully_searched(tier: int) -> bool:  # only the model can bound `fallback`
+            return state.names[tier] != FALLBACK and arrays.is_searching_tier(tier, max_pinned=0)
+
         # The methods on the CP-SAT model give up earlier on the tiers that local search handles.
-        exact: list[Method] = [WholeModel(state, is_searched_locally, self._local.applies)]
+        exact: list[Method] = [
+            WholeModel(state, is_searched_locally, self._local.applies, is_fully_searched=is_fully_searched)
+        ]
         methods = [
             PreferenceMoves(state),
             *(on_arrays + exact if state.is_large else exact + on_arrays),
-            Neighbourhoods(state, is_searched_locally),
+            Neighbourhoods(state, is_searched_locally, is_fully_searched=is_fully_searched),
             LinearRelaxation(state, is_searched_locally),
         ]
         return [method for method in methods if self.options.uses(method.name)]

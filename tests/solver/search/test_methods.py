@@ -109,6 +109,24 @@ def test_model_is_not_built_for_a_tier_below_a_wide_gap(monkeypatch, huge_model,
     assert method.applies(len(state.names) - 1) == applies
 
 
+@pytest.mark.parametrize("kind", [WholeModel, Neighbourhoods])
+@pytest.mark.parametrize(
+    "bound, medium_model, is_full, applies",
+    [(6, 0, True, False), (5, 0, True, True), (6, 10_000, True, True), (6, 0, False, True)],
+)
+def test_a_sizeable_model_leaves_a_wide_gap_to_local_search(
+    monkeypatch, kind, bound, medium_model, is_full, applies
+):
+    set_search_parameters(monkeypatch, small_model=0, medium_model=medium_model)
+    monkeypatch.setattr(exact, "_FEW_NODES", 0)
+    problem = build_problem(build_cluster(CROWDED))
+    state = RoundSearch(problem, OPTIONS).state
+    state.offer(apply_and_fill(problem, ()).outcome)
+    state.add_bound(SCHEDULED, bound, (), Source.CP_SAT)
+    state.refresh_costs()
+    assert kind(state, is_fully_searched=lambda _: is_full).applies(0) == applies
+
+
 def test_a_round_of_few_nodes_has_no_neighbourhoods(monkeypatch):
     only_methods(monkeypatch, Neighbourhoods)
     assert value_and_bound() == UNCHANGED
