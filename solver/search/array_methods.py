@@ -53,7 +53,11 @@ class LocalSearchMethod(Method):
     def __init__(self, state: SearchState, arrays: ArraySearch, baseline: Baseline | None = None) -> None:
         super().__init__(state)
         self._arrays, self._baseline = arrays, baseline
-        self._stalled: dict[int, bool] = {}  # by tier: whether its last turn gained nothing
+        # By searched tier: the costs above it if its last turn gained nothing, and else None.
+        self._stalled_at: dict[int, tuple[int, ...] | None] = {}
+
+    def _has_stalled(self, tier: int) -> bool:
+        return self._stalled_at.get(tier) == self.state.costs[:tier]
 
     def restart(self) -> None:
         """Try to load the kernel again."""
@@ -61,7 +65,7 @@ class LocalSearchMethod(Method):
 
     def exclusion_key(self, tier: int) -> Hashable:
         """Let several threads search a tier only once it has stalled: a gain of one discards the others'."""
-        return object() if self._stalled.get(tier) else (self, tier)
+        return object() if self._has_stalled(tier) else (self, tier)
 
     def applies(self, tier: int) -> bool:
         """Whether the array model has the tier, and the kernel is loaded or worth trying to load."""
@@ -72,16 +76,16 @@ class LocalSearchMethod(Method):
         return tier < self._arrays.n_tiers and not self._arrays.is_unavailable
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether it has yet to start or to use a tier's first dual values, or its last turn there gained."""
+        """Whether it has yet to start or to use a tier's first dual values, or has not stalled since."""
         arrays = self._arrays
-        if tier not in self._stalled and (relaxation := arrays.relaxation) is not None:
+        if tier not in self._stalled_at and (relaxation := arrays.relaxation) is not None:
             given = arrays.array_costs(self.state.costs[:tier])
             return relaxation.has_first_bound(given) and not relaxation.can_round(given)
-        return not (arrays.has_constructed and self._stalled.get(tier, True))
+        return not arrays.has_constructed or (tier in self._stalled_at and not self._has_stalled(tier))
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round. Annealing needs more than the first descent."""
-        return self.state.sweep_seconds * (_STALLED_SWEEPS if self._stalled.get(tier) else 1)
+        return self.state.sweep_seconds * (_STALLED_SWEEPS if self._has_stalled(tier) else 1)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Build a first solution, or improve the best one; return whether another turn may gain."""
@@ -95,7 +99,7 @@ class LocalSearchMethod(Method):
             return True  # after a `restart`, a later turn may gain
         # Starting the engines does not count.
         deadline = Deadline.after(max(min(budget, self.state.deadline.remaining), min_seconds))
-        improved, start = False, local.best
+        improved, start, costs = False, local.best, self.state.costs
         with search_lock_released():
             if self._arrays.has_constructed:
                 improved = local.improve(tier + 1, deadline)
@@ -103,7 +107,8 @@ class LocalSearchMethod(Method):
                 improved = local.construct(hint=None, deadline=deadline)
         if self._arrays.has_constructed and start and (best := local.best):
             # A gain in a lower tier alone does not count.
-            self._stalled[tier] = not (improved and best.costs[: tier + 1] < start.costs[: tier + 1])
+            has_gained = improved and best.costs[: tier + 1] < start.costs[: tier + 1]
+            self._stalled_at[tier] = None if has_gained else costs[:tier]
         self._arrays.has_constructed = True
         self.state.record_improvement(improved)
         return local.best is not None
