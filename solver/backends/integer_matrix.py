@@ -15,12 +15,11 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Ints
 
 # All rows are in the LP from the start. The LP does the work, so a long presolve and inprocessing only cost
-# time, and MIR cuts make it too dense.
+# time.
 _SETTINGS: Final = (
     "linearization_level: 2 add_lp_constraints_lazily: false root_lp_iterations: 100000 "
     "cp_model_probing_level: 0 presolve_inclusion_work_limit: 0 symmetry_level: 0 "
-    "max_presolve_iterations: 1 find_big_linear_overlap: false use_sat_inprocessing: false "
-    "add_mir_cuts: false"
+    "max_presolve_iterations: 1 find_big_linear_overlap: false use_sat_inprocessing: false"
 )
 
 
