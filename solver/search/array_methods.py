@@ -55,6 +55,7 @@ class LocalSearchMethod(Method):
         self._arrays, self._baseline = arrays, baseline
         # By searched tier: the costs above it if its last turn gained nothing, and else None.
         self._stalled_at: dict[int, tuple[int, ...] | None] = {}
+        self._lowest: dict[int, tuple[int, ...]] = {}  # by tier: the lowest costs so far, down to it
 
     def _has_stalled(self, tier: int) -> bool:
         return self._stalled_at.get(tier) == self.state.costs[:tier]
@@ -106,9 +107,10 @@ class LocalSearchMethod(Method):
             elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
         if self._arrays.has_constructed and start and (best := local.best):
-            # A gain in a lower tier alone does not count.
-            has_gained = improved and best.costs[: tier + 1] < start.costs[: tier + 1]
-            self._stalled_at[tier] = None if has_gained else costs[:tier]
+            # A gain does not count if it is only in a lower tier, or if decoding has undone it before.
+            lowest = min(start.costs[: tier + 1], self._lowest.get(tier, start.costs))
+            self._lowest[tier] = min(lowest, best.costs[: tier + 1])
+            self._stalled_at[tier] = None if improved and self._lowest[tier] < lowest else costs[:tier]
         self._arrays.has_constructed = True
         self.state.record_improvement(improved)
         return local.best is not None
