@@ -13,7 +13,7 @@ class SearchParams:
 
     # Up to this size CP-SAT goes first, with all tiers in one weighted sum.
     small_model: int = 1_200
-    # Beyond this, CP-SAT cannot narrow a wide gap, and waits while local search can.
+    # Beyond this, CP-SAT waits while local search works on a wide gap.
     medium_model: int = 10_000
     # Beyond this, CP-SAT solves only neighbourhoods, and only for the tiers that the array model lacks.
     huge_model: int = 60_000
