@@ -19,7 +19,7 @@ from ...outcomes.measures.replicas import doubled_replicas, workloads
 from ...outcomes.objective import TierValue
 from ...solver.arrays.model import OUT
 from ...solver.kernel import search as tasks
-from ...solver.kernel.search_state import MOVED_PODS
+from ...solver.kernel.items import moves_tier
 from ...solver.preferences.costs import NODE_PAIR
 from .decoding import end_of
 from .soft_constraints import PlacementEdit
@@ -112,7 +112,7 @@ def _separate(edit: PlacementEdit, deadline: Deadline) -> None:
             if deadline.expired:
                 return
             before = search.assignment
-            allowed_moves = min(extra_moves, mobility.max_moves - int(s.cost[MOVED_PODS]))
+            allowed_moves = min(extra_moves, mobility.max_moves - int(s.cost[moves_tier(s)]))
             if not search.run_task(tasks.PREFER, np.array([item]), NODE_PAIR, patience, allowed_moves):
                 continue
             moved = np.flatnonzero((s.node != before.nodes) & (workload_of_item >= 0))

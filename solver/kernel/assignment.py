@@ -26,8 +26,10 @@ from .items import (
     is_absent,
     is_victim,
     list_head,
+    moves_tier,
     random_below,
     region_list_of,
+    row_or_zeros,
     was_pending,
 )
 from .preferences import count_preferences
@@ -48,7 +50,6 @@ from .search_state import (
     LEAF_TIER,
     LOG_LENGTH,
     MAX_FOOTPRINT_CHANGE,
-    MOVED_PODS,
     N_CHANGES,
     N_OVERLOADED,
     N_PENALISED,
@@ -75,15 +76,14 @@ _DRAWS: Final = 65_536
 def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
     """Return the change in overload penalty plus footprint if a pod enters a node and another leaves it.
 
-    The entering pod has the class `cls`, and `leaving` is an item. Either may be `NONE`, for no pod: as an
-    index, that selects the row of zeros at the end of `demand` and `load`.
+    The entering pod has the class `cls`, and `leaving` is an item. Either may be `NONE`, for no pod.
     """
     return change_below(s, node, cls, leaving, math.inf)
 
 
 def change_below(s: SearchArrays, node: int, cls: int, leaving: int, limit: float) -> float:
     """Return `overload_change` if that is below a limit, and else any number that is not."""
-    change = 0.0
+    change, cls, leaving = 0.0, row_or_zeros(cls, s.demand), row_or_zeros(leaving, s.load)
     for d in range(min(max(s.end_of_demand[cls], s.end_of_load[leaving]), s.end_of_meters[node])):
         added = s.demand[cls, d] - s.load[leaving, d]
         penalty = s.overload_penalty[node, d] * added_overload(s.free[node, d], added)
@@ -228,7 +228,7 @@ def _leave_node(s: SearchArrays, item: int, node: int) -> None:
     if len(s.item_pods):
         count_preferences(s, item, node, -1)
     if not was_pending(s, item) and node != s.initial_node[item]:
-        s.cost[MOVED_PODS] -= 1
+        s.cost[moves_tier(s)] -= 1
 
 
 def _enter_node(s: SearchArrays, item: int, node: int, cards: int) -> int:
@@ -244,7 +244,7 @@ def _enter_node(s: SearchArrays, item: int, node: int, cards: int) -> int:
     if len(s.item_pods):
         count_preferences(s, item, node, 1)
     if not was_pending(s, item) and node != s.initial_node[item]:
-        s.cost[MOVED_PODS] += 1
+        s.cost[moves_tier(s)] += 1
     return cards
 
 

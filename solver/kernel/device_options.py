@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from .items import row_or_zeros
 from .search_state import (
     ANY_CARDS,
     CARDS,
@@ -77,7 +78,7 @@ def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
     The load of the item `leaving` counts as free; `NONE` has no load. The choice goes to the scalar `CARDS`.
     """
     for d in range(s.first_card, s.end_of_meters[node]):
-        s.spare[d] = s.free[node, d] + s.load[leaving, d]
+        s.spare[d] = s.free[node, d] + s.load[row_or_zeros(leaving, s.load), d]
     choice, place_value, total_penalty = 1, 1, 0.0
     for demand in range(s.demands.start[s.shape[cls]], s.demands.start[s.shape[cls] + 1]):
         part, copies = s.demands.values[demand, DEMAND_PART], s.demands.values[demand, DEMAND_COPIES]

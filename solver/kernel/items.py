@@ -11,13 +11,28 @@ The items of a node are in linked lists, which are traversed like this:
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from .search_state import FIRST_LEAF, GANG, NONE, SEED, SearchArrays
+
+if TYPE_CHECKING:
+    from .tables import FloatMatrix
 
 
 def random_below(s: SearchArrays, count: int) -> int:
     """Draw a random integer below `count`, with a linear congruential generator."""
     s.scalars[SEED] = (s.scalars[SEED] * 1_664_525 + 1_013_904_223) & 0xFFFF_FFFF
     return int((s.scalars[SEED] * count) >> 32)  # scales the 32 random bits to the range
+
+
+def row_or_zeros(index: int, table: FloatMatrix) -> int:
+    """Return the row of a class in `demand`, or of an item in `load`. `NONE` has the last, of zeros."""
+    return len(table) - 1 if index == NONE else index
+
+
+def moves_tier(s: SearchArrays) -> int:
+    """Return the last tier. If running pods may move, it counts those that have moved."""
+    return len(s.cost) - 1
 
 
 def was_pending(s: SearchArrays, item: int) -> bool:

@@ -232,7 +232,7 @@ def _advance_empty_rows(m: MasterArrays, sweeps: int) -> int:
 
     In a dive, most rows are empty.
     """
-    for k in range(m.entry_start[-1]):
+    for k in range(m.entry_start[len(m.entry_start) - 1]):
         m.row_scratch[m.entry_row[k]] = 1.0
     for variable in m.free_variables:
         for term in range(m.terms.start[variable], m.terms.start[variable + 1]):

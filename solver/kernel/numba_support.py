@@ -3,6 +3,9 @@
 By default Numba optimises every function together with all its callees, and passes a named tuple by value.
 Either makes compiling take minutes. Here each function is lowered once, for the types in its annotations, and
 the arrays are passed by reference.
+
+A kernel must not use a negative index: testing for one would keep LLVM from simplifying the inner loops.
+With `NUMBA_BOUNDSCHECK=1` and an empty cache, such an index raises an error.
 """
 
 import hashlib
@@ -14,12 +17,10 @@ from functools import cache
 from types import FunctionType, ModuleType
 from typing import Any, Final
 
-from llvmlite import ir
 from numba import typeof, types
 from numba.core import cgutils, compiler
 from numba.core.registry import cpu_target
 from numba.core.typing.templates import AttributeTemplate, ConcreteTemplate, infer_global
-from numba.cpython import slicing
 from numba.extending import (
     infer_getattr,
     intrinsic,
@@ -29,6 +30,7 @@ from numba.extending import (
     register_jitable,
     register_model,
 )
+from numba.np import arrayobj
 
 from ...framework.loops.types import SAMPLE_BY_TYPE
 from .assignment import change_below, fits, overload_change, passes_static_filters
@@ -181,31 +183,19 @@ def register_helpers(module: ModuleType) -> None:
             register_jitable(_nrt=False, error_model="numpy", forceinline=True)(function)
 
 
-def _wrap_index(builder: Any, index: Any, size: Any) -> Any:
-    """Generate the code that adds an array's size to a negative index, behind a branch that is seldom taken.
-
-    Numba computes that without a branch, which delays every access to an array.
-    """
-    before = builder.block
-    with builder.if_then(builder.icmp_signed("<", index, size.type(0)), likely=False):
-        # An empty assembly instruction keeps LLVM from removing the branch again.
-        identity = ir.FunctionType(index.type, [index.type])
-        wrapped = builder.asm(identity, "", "=r,0", [builder.add(index, size)], side_effect=False)
-        wrapping = builder.block
-    result = builder.phi(index.type)
-    result.add_incoming(index, before)
-    result.add_incoming(wrapped, wrapping)
-    return result
+def _plain_index(context: Any, builder: Any, index_type: Any, index: Any, _size: Any) -> Any:
+    """Generate the code that widens an array's index. Numba's own also adds the size to a negative one."""
+    return context.cast(builder, index, index_type, types.intp if index_type.signed else types.uintp)
 
 
 @contextmanager
-def _branching_on_negative_indices() -> Iterator[None]:
-    """Use `_wrap_index` in a block. Numba compiles in one thread at a time, so no other code gets it."""
-    original, slicing.fix_index = slicing.fix_index, _wrap_index
+def _without_negative_indices() -> Iterator[None]:
+    """Use `_plain_index` in a block. Numba compiles in one thread at a time, so no other code gets it."""
+    original, arrayobj.fix_integer_index = arrayobj.fix_integer_index, _plain_index
     try:
         yield
     finally:
-        slicing.fix_index = original
+        arrayobj.fix_integer_index = original
 
 
 def _register(function: FunctionType, library: Any) -> None:
@@ -224,7 +214,7 @@ def _register(function: FunctionType, library: Any) -> None:
         flags.error_model = "numpy"  # no checks for division by zero
         flags.forceinline = function in _INLINED
         contexts = cpu_target.typing_context, cpu_target.target_context
-        with _branching_on_negative_indices():
+        with _without_negative_indices():
             return compiler.compile_extra(
                 *contexts, function, tuple(arguments), result, flags, {}, library
             ).fndesc

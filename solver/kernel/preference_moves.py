@@ -29,9 +29,11 @@ from .items import (
     is_item,
     list_length,
     listed_node,
+    moves_tier,
     random_below,
     random_node,
     region_list_of,
+    row_or_zeros,
 )
 from .preferences import beats_preference_limit, count_preferences, has_cost, limit_to_current_preferences
 from .search_state import (
@@ -39,7 +41,6 @@ from .search_state import (
     ITEM,
     LOG_LENGTH,
     LOST_POINTS,
-    MOVED_PODS,
     N_OVERLOADED,
     NEW_PODS,
     NONE,
@@ -70,7 +71,7 @@ def _may_enter(s: SearchArrays, item: int, node: int) -> bool:
 
 def _fits_instead(s: SearchArrays, item: int, node: int, leaving: int) -> bool:
     """Whether a node has the capacity for an item once another has left; that may be `NONE`."""
-    cls = class_on(s, item, node)
+    cls, leaving = class_on(s, item, node), row_or_zeros(leaving, s.load)
     for d in range(s.free.shape[1]):
         if s.free[node, d] + s.load[leaving, d] < s.demand[cls, d]:
             return False
@@ -242,7 +243,7 @@ def improve_preferences(
         if has_cost(s, items[position], min_weight):
             limit_to_current_cost(s)
             limit_to_current_preferences(s)
-            s.cost_limit[MOVED_PODS] += extra_moves
+            s.cost_limit[moves_tier(s)] += extra_moves
             n_gains += int(_improve_item(s, items, position, patience, is_thorough))
     return n_gains
 

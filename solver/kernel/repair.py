@@ -36,7 +36,7 @@ from .assignment import (
 from .counters import blocked_zones, is_in_zones
 from .dependants import remove_with_dependants
 from .gang_insertion import overfill_gang
-from .items import class_on, is_absent, is_victim, list_length, listed_node, random_below
+from .items import class_on, is_absent, is_victim, list_length, listed_node, moves_tier, random_below
 from .pod_placement import place_dependants
 from .repair_moves import draw_open_target, reduce_overload
 from .search_state import (
@@ -44,7 +44,6 @@ from .search_state import (
     EXTRA_MOVES,
     FOOTPRINT_CHANGE,
     MAX_FOOTPRINT_CHANGE,
-    MOVED_PODS,
     N_OVERLOADED,
     N_PENALISED,
     NONE,
@@ -221,9 +220,9 @@ def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
     s.scalars[STEPS] += 1
     limit_to_current_cost(s)
     s.cost_limit[tier] -= 1  # demand a gain
-    # If running pods may move, `MOVED_PODS` is the last tier, which counts them. This insertion may move
+    # If running pods may move, the last tier counts them. This insertion may move
     # `EXTRA_MOVES` more of them to make room.
-    s.cost_limit[MOVED_PODS] += s.scalars[EXTRA_MOVES]
+    s.cost_limit[moves_tier(s)] += s.scalars[EXTRA_MOVES]
     if not (_overfill_item(s, item) and within_limit(s, tier)):
         undo_all(s)
         return False

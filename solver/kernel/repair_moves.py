@@ -35,13 +35,22 @@ from .colocated_pods import colocating_counter, relocate_together
 from .counters import blocked_zones, is_in_zones
 from .dependants import remove_with_dependants
 from .device_options import added_overload
-from .items import class_on, first_item, is_absent, is_item, is_victim, random_below, random_node, was_pending
+from .items import (
+    class_on,
+    first_item,
+    is_absent,
+    is_item,
+    is_victim,
+    moves_tier,
+    random_below,
+    random_node,
+    was_pending,
+)
 from .pod_placement import place_dependants
 from .search_state import (
     ANY_CARDS,
     BUDGET,
     LOG_LENGTH,
-    MOVED_PODS,
     N_NODE_LISTS,
     NEW_PODS,
     NONE,
@@ -70,7 +79,7 @@ _MOVE_PENALTY: Final = 0.5
 def _may_leave_node(s: SearchArrays, item: int) -> bool:
     """Whether a placed item may leave its node. A running pod may move only within the limit on moves."""
     needs_another_move = s.node[item] == s.initial_node[item] and not is_victim(s, item)
-    no_moves_left = s.cost[MOVED_PODS] >= s.cost_limit[MOVED_PODS]
+    no_moves_left = s.cost[moves_tier(s)] >= s.cost_limit[moves_tier(s)]
     return bool(s.movable[item] and not (needs_another_move and no_moves_left))
 
 

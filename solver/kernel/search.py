@@ -24,7 +24,7 @@ from .assignment import (
 )
 from .chains import place, run_chain
 from .counters import add_to_counter
-from .items import gang_items, gang_of, is_absent, random_below, was_pending
+from .items import gang_items, gang_of, is_absent, moves_tier, random_below, was_pending
 from .pod_placement import try_node
 from .preference_moves import count_costly, improve_preferences, perturb
 from .preferences import count_fixed_preferences
@@ -35,7 +35,6 @@ from .search_state import (
     CHAIN_NUMBER,
     HARD,
     JOURNAL_LENGTH,
-    MOVED_PODS,
     N_OVERLOADED,
     NONE,
     PRESENT,
@@ -325,7 +324,7 @@ def _enforce_preemptors(s: SearchArrays) -> int:
 def _repair(s: SearchArrays, patience: int, extra_moves: int) -> int:
     """Remove all overload, moving at most `extra_moves` more running pods; return 1, or 0 and undo it."""
     limit_to_current_cost(s)
-    s.cost_limit[MOVED_PODS] += extra_moves
+    s.cost_limit[moves_tier(s)] += extra_moves
     last_tier = len(s.cost) - 1
     return int(commit_or_undo(s, repair(s, last_tier, patience)))
 

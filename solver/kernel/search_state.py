@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     )
 
 NONE: Final = -1
-"""No item, class or node. As an index it selects the row of zeros that ends `demand` and `load`."""
+"""No item, class or node. It is no valid index (`numba_support`)."""
 ANY_CARDS: Final = 0
 """In place of an item's cards: let `set_node` choose them."""
 NO_KEY: Final = 0
@@ -47,7 +47,6 @@ NO_PRIORITY: Final = -(2**62)
 
 # Entries of `SearchArrays.cost`. The tiers follow `HARD`, from 1.
 HARD: Final = 0  # the breaches of hard limits
-MOVED_PODS: Final = -1  # if running pods may move, the last tier counts those that have moved
 
 # Entries of `SearchArrays.preference_cost`. The first four keep planners' tiers and rules, and none may rise.
 # The others are minimised lexicographically.

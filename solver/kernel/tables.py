@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 type IntVector = NDArray[np.int64]
 type IntMatrix = NDArray[np.int64]
 type SmallMatrix = NDArray[np.int32]  # 32-bit entries, to save memory
-type IndexVector = NDArray[np.uint32]  # unsigned, which spares Numba its test for negative indices
+type IndexVector = NDArray[np.uint32]
 type FloatVector = NDArray[np.float64]
 type FloatMatrix = NDArray[np.float64]
 type BoolVector = NDArray[np.bool_]

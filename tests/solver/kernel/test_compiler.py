@@ -233,16 +233,18 @@ def test_lack_of_memory_for_numba_is_an_error_instead_of_a_weaker_search(monkeyp
         compiler.load_kernel(compiler.search, NEVER)
 
 
-def test_negative_indices_count_from_the_end_and_other_numba_code_is_left_alone():
+def test_indices_do_not_wrap_around_in_a_kernel_but_do_in_other_numba_code():
     import numba
     import numpy as np
-    from numba.cpython import slicing
 
     from kubestow.solver.kernel import numba_support
 
-    original = slicing.fix_index
-    with numba_support._branching_on_negative_indices():  # noqa: SLF001
-        element = numba.njit("int64(int64[:, :], int64, int64)")(lambda table, i, j: table[i, j])
-    table, indices = np.arange(6).reshape(2, 3), [(0, 0), (-1, 0), (1, -3), (-2, -1)]
-    assert [element(table, *each) for each in indices] == [table[each] for each in indices]
-    assert slicing.fix_index is original
+    def element_getter():
+        return numba.njit("int64(int64[:, :], int64, int64)", boundscheck=True)(lambda rows, i, j: rows[i, j])
+
+    with numba_support._without_negative_indices():  # noqa: SLF001
+        in_kernel = element_getter()
+    table = np.arange(6).reshape(2, 3)
+    assert in_kernel(table, 1, 2) == element_getter()(table, -1, -1) == 5
+    with pytest.raises(IndexError):
+        in_kernel(table, -1, 0)
