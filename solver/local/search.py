@@ -117,10 +117,12 @@ class LocalSearch:
         with self._walk() as (walk, pinned):
             return self._offer(walk.adopt(self._with_pinned(hint), costs_to_match, deadline), pinned)
 
-    def repair(self, hint: Assignment, costs_to_match: Sequence[int], deadline: Deadline) -> Solution | None:
+    def repair(
+        self, hint: Assignment, costs_to_match: Sequence[int], deadline: Deadline, search_seconds: float = 0.0
+    ) -> Solution | None:
         """Like `adopt`, but return the result for those tiers alone, and do not offer it."""
         with self._walk() as (walk, _):
-            return walk.repair(self._with_pinned(hint), costs_to_match, deadline)
+            return walk.repair(self._with_pinned(hint), costs_to_match, deadline, search_seconds)
 
     def combine(self, other: Assignment, costs_to_match: Sequence[int], deadline: Deadline) -> bool:
         """Match the costs of an assignment that is better in the last of those tiers; return whether it did.

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...runtime.deadline import Deadline
 from ...runtime.work import STEP, charge
 from ..arrays.model import Assignment
 from ..kernel import search
@@ -53,7 +54,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
-    from ...runtime.deadline import Deadline
     from ..arrays.model import ArrayModel
     from ..kernel.compiler import Kernel
     from ..kernel.search_state import SearchArrays
@@ -254,11 +254,18 @@ class Walk:
         return self._rebuild(len(costs_to_match), hint, deadline.fraction(1 - _TIER_SHARE))
 
     def repair(
-        self, hint: Assignment, costs_to_match: Sequence[int], deadline: Deadline, *, polishes: bool = False
+        self,
+        hint: Assignment,
+        costs_to_match: Sequence[int],
+        deadline: Deadline,
+        search_seconds: float = 0.0,
+        *,
+        polishes: bool = False,
     ) -> Solution | None:
         """Like `adopt`, for the first tiers alone. The other tiers' items stay as in the hint, valid or not.
 
-        If it `polishes`, it seeks lower costs even if they match at once.
+        If it `polishes`, it seeks lower costs even if they match at once. After a success, it searches the
+        last of those tiers for `search_seconds`.
 
         Two disjoint sets of movable items take part in the repair. The *upper items* are those whose absence
         can cost in the first tiers. The *lower victims* are the other running pods, which are parked if
@@ -296,6 +303,8 @@ class Walk:
             self._regain(placed_by_hint, tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE))
         if self._costs()[:tier] > tuple(costs_to_match):
             return None
+        if search_seconds:
+            self._search(tier, Deadline.after(search_seconds), Effort(self._chain_ratio), quick=False)
         nodes, cards = (np.where(s.parked, *pair) for pair in zip(hint, (s.node, s.cards), strict=True))
         return Solution(self._costs()[:tier], Assignment(nodes, cards))
 

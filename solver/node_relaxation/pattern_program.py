@@ -52,8 +52,9 @@ _BRANCH_VIOLATION: Final = 5.0
 _EFFORT: Final = 5_000
 # A pattern is collected if it has this weight.
 _MIN_WEIGHT: Final = 0.01
-# The starting weight of a freed pattern, which suits the fixed ones, relative to the master's own solution.
-_FREED_WEIGHT: Final = 3
+# The starting weights of a freed pattern, relative to the master's own solution. It suits the fixed ones, but
+# with the larger weight a dive often returns to it.
+_FREED_WEIGHTS: Final = (0.2, 3.0)
 # A step of a dive fixes this share of the free nodes, and of those with fractional patterns.
 _STEP: Final = 0.2
 # The rounds after each step, and the steps at the start that fix nothing.
@@ -100,7 +101,7 @@ class PatternProgram:
         kept_starts: GangStarts | None = None,
     ) -> None:
         self._freed, self._fixed = plan.select(np.flatnonzero(is_free)), plan.select(np.flatnonzero(~is_free))
-        self._freed.weight[:] = _FREED_WEIGHT * (not is_free.all())
+        self._freed.weight[:] = 0 if is_free.all() else random.choice(_FREED_WEIGHTS)
         strict = minima.with_evictions(master)
         self.master = master.restricted(strict, self._freed, self._fixed, closed)
         self._minima, self._rises = minima, minima.rises(strict, plan)

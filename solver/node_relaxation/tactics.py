@@ -37,8 +37,6 @@ _MAX_BOOST: Final = 8.0
 _NOTABLE_RATE: Final = 2.0
 # The least factor on the weight of a tactic that has gained less often than another.
 _MIN_TRUST: Final = 0.3
-# After this many seconds without a gain, solutions at the same cost no longer count: they may go in circles.
-_SIDEWAYS_SECONDS: Final = 4.0
 
 
 @dataclass(eq=False)
@@ -126,17 +124,15 @@ class Portfolio:
             tactic.sizes[attempt.tier] = max(size, _MIN_NODES)
 
     def record(self, attempt: Attempt, seconds: float, saving: float) -> None:
-        """Record the time of a program and its repair, and the cost that it saved; below 1, its promise."""
+        """Record the time of a program and its repair, and the cost that it saved."""
         tactic, stall = attempt.tactic, self._stalls[attempt.tier]
-        if saving < 1 and stall > _SIDEWAYS_SECONDS:
-            saving = 0
         # The root makes it forget a wide gap soon.
-        tactic.recent_saving = _FADING * tactic.recent_saving + min(saving, sqrt(saving))
+        tactic.recent_saving = _FADING * tactic.recent_saving + sqrt(saving)
         tactic.recent_seconds = _FADING * tactic.recent_seconds + seconds
         tactic.successes += min(saving, 1)
         tactic.seconds += seconds
         tactic.debts[attempt.tier] += seconds / self._weight(tactic) - attempt.debt
-        self._stalls[attempt.tier] = 0.0 if saving >= 1 else stall + seconds
+        self._stalls[attempt.tier] = 0.0 if saving else stall + seconds
 
     def _weight(self, tactic: Tactic) -> float:
         best_rate = max(each.recent_saving / each.recent_seconds for each in self._tactics)

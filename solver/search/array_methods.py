@@ -134,8 +134,8 @@ class RelaxedRound(RelaxedProblem):
         return [
             Rounding(self, share=4.0),
             ColumnGeneration(self, share=3.0, urgent=True),
-            Patterns(self, share=6.0),
-            RackBranching(self, share=3.0),
+            Patterns(self, share=10.0),
+            RackBranching(self, share=4.0),
             IntegerProgram(self, share=integer_share),
         ]
 
@@ -190,8 +190,10 @@ class RelaxedRound(RelaxedProblem):
         if improved and local.best is not None:
             self.state.record_improvement(local.best.costs[: tier + 1] < best_known)
 
-    def repair(self, hint: Assignment, costs: Sequence[int], deadline: Deadline) -> Solution | None:
+    def repair(
+        self, hint: Assignment, costs: Sequence[int], deadline: Deadline, search_seconds: float = 0.0
+    ) -> Solution | None:
         """Let local search repair the first tiers."""
         local = self._local
         with search_lock_released():
-            return local.repair(hint, costs, deadline)
+            return local.repair(hint, costs, deadline, search_seconds)

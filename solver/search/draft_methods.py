@@ -3,14 +3,19 @@
 Their programs (`plan_changes`) are much quicker than rebuilding the lower tiers. So they change a *draft*,
 which is valid only down to the searched tier. All threads on that tier share it, and a turn adopts it at its
 end. A draft with the plan's costs stays for the next turn.
+
+Once the programs stall, each thread makes an *excursion* from the draft. It accepts solutions at the same or
+a slightly higher cost, and alternates programs with local search, since each prepares gains for the other.
 """
 
 from __future__ import annotations
 
+from dataclasses import field
 from typing import TYPE_CHECKING, Final
 
 from ...models.lazy_dataclass import dataclass
 from ...runtime.deadline import Deadline, peek_clock
+from ..local.walk import Solution
 from .relaxation_methods import RelaxedMethod
 from .scheduler import search_lock_released
 
@@ -34,8 +39,12 @@ _REPAIR_SWEEPS: Final = 0.5
 # A repair is random, so it is repeated while it has taken less than this share of the program's time.
 _REPAIRING_SHARE: Final = 0.5
 _MAX_REPAIRS: Final = 6
-# A solution at the same cost prepares a gain, and counts as this saving.
-_SIDEWAYS_SAVING: Final = 0.05
+# Excursions begin after this many programs without a gain.
+_STALLED_PROGRAMS: Final = 6
+# In those, one in this many programs may exceed the draft's cost by one unit.
+_UPHILL_PERIOD: Final = 3
+# The time of local search after each, as a share of the program's.
+_SEARCH_SHARE: Final = 0.4
 # The factor on the weight of `Patterns` for a narrow gap.
 _NARROW_WEIGHT: Final = 2.0
 # The same if pods are small.
@@ -44,13 +53,34 @@ _SMALL_PODS_WEIGHT: Final = 0.3
 
 @dataclass
 class _Draft:
-    """An assignment of a relaxation's model with its `costs`. It began as a plan with some `first_costs`."""
+    """An assignment of a relaxation's model with its `costs`. It began as a plan with some `first_costs`.
+
+    `n_failures` counts the programs since a gain, and `excursions` has the end of each that no thread is on.
+    """
 
     relaxation: NodeRelaxation
     first_costs: tuple[int, ...]
     costs: tuple[int, ...]
     assignment: Assignment
     adopted: Assignment | None = None  # the last one that a turn began to adopt
+    n_failures: int = 0
+    excursions: list[Solution] = field(default_factory=list)
+
+    def offer(self, solution: Solution) -> None:
+        """Take a solution if it is no worse."""
+        if solution.costs < self.costs:
+            self.n_failures, self.excursions = 0, []
+        if solution.costs <= self.costs:
+            self.costs, self.assignment = solution
+
+
+def _raised(costs: tuple[int, ...]) -> tuple[int, ...]:
+    return *costs[:-1], costs[-1] + 1
+
+
+def _saving(before: tuple[int, ...], after: tuple[int, ...]) -> int:
+    """Return the gain in the last tier; at least 1 for a gain in any."""
+    return max(before[-1] - after[-1], 1) if after < before else 0
 
 
 class Patterns(RelaxedMethod):
@@ -113,43 +143,61 @@ class Patterns(RelaxedMethod):
     def _change_draft(self, tier: int, master: PatternMaster, seconds: float) -> bool:
         """Solve one program; return whether it has lowered the costs."""
         state, draft = self.state, self._draft(tier)
-        start, begin = draft.assignment, peek_clock()
-        hint, report = self._solve(master, draft, seconds, state.deadline.fraction(_PROGRAM_SHARE))
-        saving = 0.0
+        draft.n_failures += 1
+        if self._problem.has_drafts and draft.n_failures > _STALLED_PROGRAMS:
+            return self._extend_excursion(tier, master, seconds)
+        start, begin = Solution(draft.costs, draft.assignment), peek_clock()
+        hint, report = self._solve(master, draft, start, seconds)
+        saving = 0
         if hint is not None and self._problem.has_drafts:
             end = min(Deadline.after(_REPAIRING_SHARE * (peek_clock() - begin)), state.deadline)
             for _ in range(_MAX_REPAIRS):
-                if (saving := self._repair(tier, hint, start)) or end.expired:
+                current = self._draft(tier)  # another thread may have changed it
+                before, merged = current.costs, hint.applied_to(current.assignment, start.assignment)
+                if repaired := self._repair(tier, merged, before):
+                    saving = _saving(before, repaired.costs)
+                if repaired or end.expired:
                     break
         elif hint is not None and self._is_of_current_model(tier, draft):
             before = state.costs[: tier + 1]
             self._adopt(tier, hint)
             saving = state.refresh_costs()[: tier + 1] < before
         report(saving)
-        return saving >= 1
+        return saving > 0
+
+    def _extend_excursion(self, tier: int, master: PatternMaster, seconds: float) -> bool:
+        """Solve one program, and search from its result; return whether that beats the draft."""
+        draft, begin = self._draft(tier), peek_clock()
+        best_costs, idle = draft.costs, draft.excursions
+        position = idle.pop() if idle else Solution(best_costs, draft.assignment)
+        limit = position.costs if draft.n_failures % _UPHILL_PERIOD else _raised(best_costs)
+        hint, report = self._solve(master, draft, Solution(_raised(limit), position.assignment), seconds)
+        search_seconds = min(_SEARCH_SHARE * (peek_clock() - begin), self.state.sweep_seconds)
+        if hint is not None:
+            position = self._repair(tier, hint, limit) or position
+        report(_saving(best_costs, position.costs))
+        position = self._repair(tier, position.assignment, position.costs, search_seconds) or position
+        idle.append(position)  # after a gain, the draft has another list
+        return position.costs < best_costs
 
     def _is_of_current_model(self, tier: int, draft: _Draft) -> bool:
         """Whether this thread may adopt a change of the draft, which another thread may have begun."""
         self._problem.assignment(tier)  # `adopt` reads a hint in the model of the thread's last assignment
         return draft.relaxation is self._problem.relaxation(tier)
 
-    def _repair(self, tier: int, hint: Assignment, start: Assignment) -> float:
-        """Make the changes from a start to a hint in the draft, which another thread may have changed too.
-
-        Return the saving.
-        """
-        state, draft = self.state, self._draft(tier)
-        before, hint = draft.costs, hint.applied_to(draft.assignment, start)
+    def _repair(
+        self, tier: int, hint: Assignment, max_costs: tuple[int, ...], search_seconds: float = 0.0
+    ) -> Solution | None:
+        """Return a solution near a hint, and offer it to the draft."""
+        state = self.state
         deadline = min(state.deadline, Deadline.after(_REPAIR_SWEEPS * state.sweep_seconds))
-        repaired = self._problem.repair(hint, before, deadline)
+        solution = self._problem.repair(
+            hint, max_costs, deadline, min(search_seconds, state.deadline.remaining)
+        )
         state.refresh_costs()
-        if repaired is None:
-            return 0
-        if repaired.costs <= (draft := self._draft(tier)).costs:
-            draft.costs, draft.assignment = repaired
-        if repaired.costs < before:
-            return max(before[-1] - repaired.costs[-1], 1)
-        return _SIDEWAYS_SAVING if (repaired.assignment.nodes == hint.nodes).all() else 0
+        if solution is not None:
+            self._draft(tier).offer(solution)
+        return solution
 
     def _adopt_draft(self, tier: int) -> None:
         """Offer the draft if it beats the plan. The next one starts from the result, with its lower tiers."""
@@ -162,15 +210,19 @@ class Patterns(RelaxedMethod):
                 if self._drafts.get(tier) is draft and draft.assignment is assignment:
                     del self._drafts[tier]
 
-    def _solve(self, master: PatternMaster, draft: _Draft, seconds: float, end: Deadline) -> Change:
+    def _solve(self, master: PatternMaster, draft: _Draft, start: Solution, seconds: float) -> Change:
+        """Look for an assignment near a start, with lower costs."""
         changes, problem = draft.relaxation.plan_changes, self._problem
-        costs, plan, pinned = draft.costs, draft.assignment, problem.pinned_classes()
+        costs, pinned, end = draft.costs, problem.pinned_classes(), self._end_of_program()
         guides = draft.relaxation.plan_guides
         needs_guide = problem.has_drafts and not draft.relaxation.has_small_pods(costs[:-1], costs[-1])
         with search_lock_released():
             if needs_guide:
-                master = guides.guide(master, costs[-1], plan, min(end, Deadline.after(seconds)))
-            return changes.improve(master, costs, plan, pinned, seconds, end, moves_waste=problem.has_drafts)
+                master = guides.guide(master, costs[-1], start.assignment, min(end, Deadline.after(seconds)))
+            return changes.improve(master, *start, pinned, seconds, end, moves_waste=problem.has_drafts)
+
+    def _end_of_program(self) -> Deadline:
+        return self.state.deadline.fraction(_PROGRAM_SHARE)
 
 
 class RackBranching(Patterns):
@@ -189,7 +241,7 @@ class RackBranching(Patterns):
         """Return the same for any gap."""
         return self.time_weight
 
-    def _solve(self, master: PatternMaster, draft: _Draft, seconds: float, end: Deadline) -> Change:
-        changes, costs, plan = draft.relaxation.plan_changes, draft.costs, draft.assignment
+    def _solve(self, master: PatternMaster, draft: _Draft, start: Solution, seconds: float) -> Change:
+        changes, end = draft.relaxation.plan_changes, self._end_of_program()
         with search_lock_released():
-            return changes.move_gangs(master, costs, plan, seconds, end)
+            return changes.move_gangs(master, *start, seconds, end)

@@ -68,9 +68,11 @@ class RelaxedProblem(ABC):
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
         """Repair an assignment and offer the result. A gain is credited to the current method."""
 
-    def repair(self, hint: Assignment, costs: Sequence[int], deadline: Deadline) -> Solution | None:
+    def repair(
+        self, hint: Assignment, costs: Sequence[int], deadline: Deadline, search_seconds: float = 0.0
+    ) -> Solution | None:
         """Return a solution near a hint for the first tiers alone, with at most some costs there.
 
-        That is quicker than `adopt`, and offers nothing.
+        That is quicker than `adopt`, and offers nothing. Local search goes on from it for `search_seconds`.
         """
         raise NotImplementedError
