@@ -163,13 +163,14 @@ class Focus:
     quickly with the stall, and is higher after many gains. A gain undoes much of the work on the tiers
     below. So the tiers are searched from the top, each until its stall exceeds its *patience*, a share of the
     time left but at least `min_patience`. After that, the stalls grow together, faster in the tiers that
-    are worth more. Below an *unsettled* tier, a gain is unlikely to last, so there it does not end a stall.
+    are worth more. Below an *unsettled* tier, a gain is unlikely to last, so it ends no stall.
     """
 
     def __init__(self, min_patience: float) -> None:
         self._min_patience = min_patience
         self._stalls, self._visits = _Timers(), _Timers()  # the second ignore a tier's own cost
         self._gains: Counter[int] = Counter()  # by tier
+        self._unsettled = inf  # the first such tier, as of the last `standings`
 
     def record_gain(self, tier: int) -> None:
         """Record a turn that has lowered a tier's cost."""
@@ -180,8 +181,12 @@ class Focus:
         tier = len(before) - 1
         if before == after:
             self._stalls.add(tier, after, seconds)
-        if before[:-1] == after[:-1]:
-            self._visits.add(tier, after[:-1], seconds)
+        if (lasting := self._lasting(after[:-1])) == self._lasting(before[:-1]):
+            self._visits.add(tier, lasting, seconds)
+
+    def _lasting(self, costs: tuple[int, ...]) -> tuple[int, ...]:
+        """Return some costs without those below an unsettled tier."""
+        return tuple(cost for tier, cost in enumerate(costs) if tier <= self._unsettled)
 
     def forget(self, tier: int) -> None:
         """Give a tier its full patience again, since further methods can now work on it."""
@@ -200,11 +205,11 @@ class Focus:
         factors = (min(max(1 / (1 + doubt / _HALVING_DOUBT), least), most) for doubt in doubts.values())
         worths = [max(worth, _MIN_WORTH) for worth in accumulate(factors, mul, initial=1.0)][:-1]
         often_gained = (tier for tier in gaps if self._gains[tier] >= _PROMISING_GAINS)
-        unsettled = next((tier for tier in often_gained if doubts[tier] >= _UNSETTLED_DOUBT), inf)
+        self._unsettled = next((tier for tier in often_gained if doubts[tier] >= _UNSETTLED_DOUBT), inf)
         standings, total_worth = {}, sum(worths)
         for tier, worth in zip(gaps, worths, strict=True):
-            visit = self._visits.seconds(tier, costs[:tier])
-            stall = visit if tier > unsettled else self._stalls.seconds(tier, costs[: tier + 1])
+            visit = self._visits.seconds(tier, self._lasting(costs[:tier]))
+            stall = visit if tier > self._unsettled else self._stalls.seconds(tier, costs[: tier + 1])
             share = seconds * worth / total_worth
             patience = _PATIENCE_SHARE * share
             promise = min((1 + self._gains[tier]) / (1 + _PROMISING_GAINS), 1)
