@@ -247,6 +247,16 @@ def test_the_focus_returns_to_a_tier_after_a_gain_in_it_or_above(costs, is_delay
     assert (standings[1].delay > standings[2].delay) == is_delayed
 
 
+@pytest.mark.parametrize("first_gap, is_delayed", [(2, False), (100, True)])
+def test_a_gain_below_an_unsettled_tier_gives_the_next_tier_no_more_time(first_gap, is_delayed):
+    focus, gaps = Focus(min_patience=1), {0: first_gap, 1: 5, 2: 5}
+    for _ in range(3):
+        focus.record_gain(0)
+    focus.standings(gaps, (200, 9, 9), 10, {})
+    focus.record((200, 9, 9), (200, 9, 9), seconds=5)
+    assert (focus.standings(gaps, (200, 8, 9), 10, {})[2].delay > 0) == is_delayed
+
+
 def test_a_stalled_tier_waits_for_a_method_that_prepares_another():
     class Preparing(Bounding):
         def prepares(self, tier):
