@@ -161,8 +161,9 @@ def schedule(
 
     `audit` runs before each turn of the calling thread. It may withdraw bounds, which reopens their tiers.
     The `baseline` is polled before every turn, and keeps one of the threads idle while it runs.
-    If it `puts_plans_first`, a long turn waits for the urgent turns of all tiers, and the search ends with
-    short turns on the plan. A search that goes on with a later deadline passes the same `focus` again.
+    If it `puts_plans_first`, a long turn waits for the urgent turns of all tiers that have patience left, and
+    the search ends with short turns on the plan. A search that goes on with a later deadline passes the same
+    `focus` again.
     """
     for method in methods:
         method.restart()
@@ -349,7 +350,8 @@ class _Scheduler:
         short = [bid for bid in bids if budget[bid] <= _LONG_SWEEPS * sweep]
         bids = [bid for bid in bids if bid in short or self._is_worth(bid, budget[bid], standings)]
         is_long_next = bool(bids) and min(bids).is_routine and min(bids) not in short
-        return [bid for bid in short if is_long_next and not bid.is_routine] or bids
+        urgent = [bid for bid in short if not bid.is_routine and standings[bid.tier].patience]
+        return urgent if is_long_next and urgent else bids
 
     def _is_worth(self, bid: _Bid, budget: float, standings: dict[int, Standing]) -> bool:
         """Whether a tier deserves a long turn. A method that is not concurrent stops all threads."""

@@ -372,6 +372,18 @@ def test_long_turn_waits_for_the_urgent_turns_of_all_tiers(puts_plans_first, n_b
     assert [turn[1:3] for turn in turns[: n_bounds + 1]] == expected
 
 
+def test_long_turn_does_not_wait_for_an_urgent_method_beyond_the_patience_of_its_tier():
+    class AlwaysUrgent(Idle):
+        def applies(self, tier):
+            return tier == 2
+
+        def is_urgent(self, tier):
+            return True
+
+    turns = FakeSearch(500, 500, 500).run(Long, AlwaysUrgent, puts_plans_first=True).turns
+    assert 0 < min(start for start, name, *_ in turns if name == "long") < LIMIT / 10
+
+
 def test_greedy_is_polled_before_each_turn():
     greedy = Mock(is_running=True)
     turns = FakeSearch(500, 500, 500).run(Gaining, FirstBound, baseline=greedy).turns
