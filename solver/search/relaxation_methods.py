@@ -234,9 +234,14 @@ class IntegerProgram(RelaxedMethod):
         self._turns: Counter[tuple[int, ...]] = Counter()
         self._too_short: dict[tuple[int, ...], float] = defaultdict(float)
 
+    def _start(self, tier: int) -> PatternMaster | None:
+        """Return the tier's pattern form. With gangs a guide suffices, since their LP converges slowly."""
+        guide = self._guide(tier)
+        return guide if guide and self._relaxation(tier).integer_programs.has_gangs else self._master(tier)
+
     def _size(self, tier: int) -> float:
-        """Return the number of variables of a tier's integer form; infinite until its LP is solved."""
-        master = self._master(tier)
+        """Return the number of variables of a tier's integer form; infinite until it has a `_start`."""
+        master = self._start(tier)
         return self._relaxation(tier).integer_programs.size(master.upper) if master else math.inf
 
     def applies(self, tier: int) -> bool:
@@ -259,9 +264,10 @@ class IntegerProgram(RelaxedMethod):
     def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one.
 
-        A large form first gets a short trial if it is urgent, since presolve may remove most of it.
+        A large form first gets a short trial if it is urgent, since presolve may remove most of it. Once a
+        turn has raised a bound, all tiers begin with such a trial.
         """
-        if self._size(tier) > _MEDIUM_FORM and self.is_urgent(tier):
+        if self._size(tier) > _MEDIUM_FORM and (self.is_urgent(tier) or self.state.tally(self.name).bounds):
             return _TRIAL_SECONDS
         return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * min(self._size(tier), _LARGEST_FORM)
 
@@ -269,7 +275,7 @@ class IntegerProgram(RelaxedMethod):
         """Prove that the plan is optimal in the tier, or find a better one."""
         costs, plan = self._problem.costs(tier), self._problem.assignment(tier)
         relaxation = self._relaxation(tier)
-        if (master := relaxation.solved_master(costs[:-1])) is None:
+        if (master := self._start(tier)) is None:
             return True
         state, above, programs = self.state, self.state.costs[:tier], relaxation.integer_programs
         seconds = min(max(deadline.remaining, 2 * self._too_short[above]), state.deadline.remaining)

@@ -1,6 +1,7 @@
 """Branching on the racks of gangs, in a neighbourhood of a plan."""
 
 from itertools import product
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -16,6 +17,7 @@ from kubestow.solver.kernel import search as search_kernel
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation import plan_changes, topology_rows
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
+from kubestow.solver.search.relaxation_methods import IntegerProgram
 
 pytestmark = pytest.mark.slow
 
@@ -37,6 +39,15 @@ def first_solution(monkeypatch, request):
         while not relaxation.solved_master(costs[:-1]):
             relaxation.improve(costs[:-1], costs[-1], local.best.assignment, Deadline.after(0.3))
         yield local, relaxation, costs
+
+
+@pytest.mark.parametrize("has_gangs", [True, False])
+def test_only_with_gangs_does_the_integer_program_start_from_an_unsolved_pattern_form(has_gangs):
+    relaxation = Mock(integer_programs=Mock(has_gangs=has_gangs, size=lambda upper: 100))
+    relaxation.solved_master.return_value, relaxation.has_good_guide.return_value = None, True
+    state = Mock(deadline=NEVER, costs=(5,))
+    problem = Mock(state=state, relaxation=lambda tier: relaxation, costs=lambda tier: (5,))
+    assert IntegerProgram(problem, share=1).applies(0) == has_gangs
 
 
 def test_members_of_a_gang_get_one_rack_and_the_plan_needs_fewer_victims(first_solution):
