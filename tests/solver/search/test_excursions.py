@@ -54,7 +54,8 @@ class Path(Patterns):
 def test_an_excursion_crosses_equal_and_slightly_worse_solutions_that_the_draft_never_takes():
     path = Path(10, 11, 11, 10, 9)
     costs = path.draft_costs()
-    assert costs == sorted(costs, reverse=True) and set(costs) == {10, 9}
+    assert costs == sorted(costs, reverse=True)
+    assert set(costs) == {10, 9}
     assert set(path.searched) == {1, 2, 3, 4, 5}
 
 
