@@ -23,7 +23,7 @@ def first_tiers(monkeypatch):
         with ExitStack() as stack:
             for extension in round_.extensions:
                 stack.enter_context(extension)
-            results = [ks.greedy(snapshot), *(ks.solve(snapshot, work_limit=4, methods=m) for m in methods)]
+            results = [ks.greedy(snapshot), *(ks.solve(snapshot, work_limit=8, methods=m) for m in methods)]
         return [result.plan.tiers[0] for result in results]
 
     return solve
