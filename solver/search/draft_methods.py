@@ -5,7 +5,7 @@ which is valid only down to the searched tier. All threads on that tier share it
 end. A draft with the plan's costs stays for the next turn.
 
 Once the programs stall, each thread makes an *excursion* from the draft. It accepts solutions at the same or
-a slightly higher cost, and alternates programs with local search, since each prepares gains for the other.
+a slightly higher cost, and alternates programs with local search.
 """
 
 from __future__ import annotations
@@ -41,9 +41,9 @@ _REPAIRING_SHARE: Final = 0.5
 _MAX_REPAIRS: Final = 6
 # Excursions begin after this many programs without a gain.
 _STALLED_PROGRAMS: Final = 6
-# In those, one in this many programs may exceed the draft's cost by one unit.
+# In an excursion, one in this many programs may exceed the draft's cost by one unit.
 _UPHILL_PERIOD: Final = 3
-# The time of local search after each, as a share of the program's.
+# The time of local search after each program, as a share of the program's.
 _SEARCH_SHARE: Final = 0.4
 # The factor on the weight of `Patterns` for a narrow gap.
 _NARROW_WEIGHT: Final = 2.0
@@ -55,7 +55,7 @@ _SMALL_PODS_WEIGHT: Final = 0.3
 class _Draft:
     """An assignment of a relaxation's model with its `costs`. It began as a plan with some `first_costs`.
 
-    `n_failures` counts the programs since a gain, and `excursions` has the end of each that no thread is on.
+    `n_failures` counts the programs since a gain. `excursions` has the last solution of each idle excursion.
     """
 
     relaxation: NodeRelaxation
@@ -146,14 +146,14 @@ class Patterns(RelaxedMethod):
         draft.n_failures += 1
         if self._problem.has_drafts and draft.n_failures > _STALLED_PROGRAMS:
             return self._extend_excursion(tier, master, seconds)
-        start, begin = Solution(draft.costs, draft.assignment), peek_clock()
-        hint, report = self._solve(master, draft, start, seconds)
+        start, begin = draft.assignment, peek_clock()
+        hint, report = self._solve(master, draft, draft.costs, start, seconds)
         saving = 0
         if hint is not None and self._problem.has_drafts:
             end = min(Deadline.after(_REPAIRING_SHARE * (peek_clock() - begin)), state.deadline)
             for _ in range(_MAX_REPAIRS):
                 current = self._draft(tier)  # another thread may have changed it
-                before, merged = current.costs, hint.applied_to(current.assignment, start.assignment)
+                before, merged = current.costs, hint.applied_to(current.assignment, start)
                 if repaired := self._repair(tier, merged, before):
                     saving = _saving(before, repaired.costs)
                 if repaired or end.expired:
@@ -171,7 +171,7 @@ class Patterns(RelaxedMethod):
         best_costs, idle = draft.costs, draft.excursions
         position = idle.pop() if idle else Solution(best_costs, draft.assignment)
         limit = position.costs if draft.n_failures % _UPHILL_PERIOD else _raised(best_costs)
-        hint, report = self._solve(master, draft, Solution(_raised(limit), position.assignment), seconds)
+        hint, report = self._solve(master, draft, _raised(limit), position.assignment, seconds)
         search_seconds = min(_SEARCH_SHARE * (peek_clock() - begin), self.state.sweep_seconds)
         if hint is not None:
             position = self._repair(tier, hint, limit) or position
@@ -210,16 +210,25 @@ class Patterns(RelaxedMethod):
                 if self._drafts.get(tier) is draft and draft.assignment is assignment:
                     del self._drafts[tier]
 
-    def _solve(self, master: PatternMaster, draft: _Draft, start: Solution, seconds: float) -> Change:
-        """Look for an assignment near a start, with lower costs."""
+    def _solve(
+        self,
+        master: PatternMaster,
+        draft: _Draft,
+        costs_to_beat: tuple[int, ...],
+        start: Assignment,
+        seconds: float,
+    ) -> Change:
+        """Look for an assignment near a start that beats some costs."""
         changes, problem = draft.relaxation.plan_changes, self._problem
         costs, pinned, end = draft.costs, problem.pinned_classes(), self._end_of_program()
         guides = draft.relaxation.plan_guides
         needs_guide = problem.has_drafts and not draft.relaxation.has_small_pods(costs[:-1], costs[-1])
         with search_lock_released():
             if needs_guide:
-                master = guides.guide(master, costs[-1], start.assignment, min(end, Deadline.after(seconds)))
-            return changes.improve(master, *start, pinned, seconds, end, moves_waste=problem.has_drafts)
+                master = guides.guide(master, costs[-1], start, min(end, Deadline.after(seconds)))
+            return changes.improve(
+                master, costs_to_beat, start, pinned, seconds, end, moves_waste=problem.has_drafts
+            )
 
     def _end_of_program(self) -> Deadline:
         return self.state.deadline.fraction(_PROGRAM_SHARE)
@@ -241,7 +250,14 @@ class RackBranching(Patterns):
         """Return the same for any gap."""
         return self.time_weight
 
-    def _solve(self, master: PatternMaster, draft: _Draft, start: Solution, seconds: float) -> Change:
+    def _solve(
+        self,
+        master: PatternMaster,
+        draft: _Draft,
+        costs_to_beat: tuple[int, ...],
+        start: Assignment,
+        seconds: float,
+    ) -> Change:
         changes, end = draft.relaxation.plan_changes, self._end_of_program()
         with search_lock_released():
-            return changes.move_gangs(master, *start, seconds, end)
+            return changes.move_gangs(master, costs_to_beat, start, seconds, end)

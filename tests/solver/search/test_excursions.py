@@ -38,9 +38,9 @@ class Path(Patterns):
         self.searched += [step] * (search_seconds > 0)
         return Solution((self.costs[step],), hint) if (self.costs[step],) <= max_costs else None
 
-    def _solve(self, master, draft, start, seconds):
-        step = start.assignment.nodes[0] + 1
-        return Change(at(step) if step < len(self.costs) and (self.costs[step],) < start.costs else None)
+    def _solve(self, master, draft, costs_to_beat, start, seconds):
+        step = start.nodes[0] + 1
+        return Change(at(step) if step < len(self.costs) and (self.costs[step],) < costs_to_beat else None)
 
     def draft_costs(self, n_programs=40):
         """Return the draft's cost after each program."""
