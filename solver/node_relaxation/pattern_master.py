@@ -32,7 +32,7 @@ _STALLED_RANGE: Final = (0.8, 1.3)
 _MIN_NET_EXCESS: Final = 0.7
 _DUAL_GROWTH: Final = 1.2
 # A dive caps each dual value at this times (its value at the start + the largest dual value of a tier's row).
-_DIVE_DUAL: Final = 12.0
+_DIVE_DUAL: Final = 3.0
 # A row's use may exceed an integer by this much, and still be rounded down to it.
 _USAGE_TOLERANCE: Final = 0.1
 # The fewest and the most passes of sequential pricing in an iteration. They divide some sweeps among them,
@@ -47,7 +47,7 @@ _MAX_SAMPLED_SHARE: Final = 0.25
 # A column is light below this share of the highest weight in its block.
 _LIGHT: Final = 0.05
 # The penalty of the augmented Lagrangian in a dive.
-_DIVE_PENALTY: Final = 0.8
+_DIVE_PENALTY: Final = 0.6
 
 
 class PatternMaster(Master):

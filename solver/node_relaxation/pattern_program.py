@@ -10,6 +10,7 @@ weights are small. So a dive adds a concave cost, which drives most weights to 0
 
 from __future__ import annotations
 
+import math
 from functools import reduce
 from typing import TYPE_CHECKING, Final
 
@@ -31,9 +32,8 @@ if TYPE_CHECKING:
     from .slots import SlotSizes
     from .spread_minima import SpreadMinima
 
-# The range of the first rounds of column generation, and their product with the free nodes.
-_SETTLING_ROUNDS: Final = (4, 10)
-_SETTLING_WORK: Final = 400
+# The first rounds of column generation.
+_SETTLING_ROUNDS: Final = 3
 # The rounds for a guide. They are repeated while the violation exceeds a share of the possible gain.
 _GUIDE_ROUNDS: Final = 6
 _GUIDE_TRIES: Final = 3
@@ -49,21 +49,20 @@ _HOPELESS_BRANCH: Final = 200.0
 # A branch that ends with this violation is infeasible.
 _BRANCH_VIOLATION: Final = 5.0
 # The work on one knapsack.
-_EFFORT: Final = 5_000
+_EFFORT: Final = 800
 # A pattern is collected if it has this weight.
 _MIN_WEIGHT: Final = 0.01
 # The starting weights of a freed pattern, relative to the master's own solution. It suits the fixed ones, but
 # with the larger weight a dive often returns to it.
 _FREED_WEIGHTS: Final = (0.2, 3.0)
 # A step of a dive fixes this share of the free nodes, and of those with fractional patterns.
-_STEP: Final = 0.2
-# The rounds after each step, and the steps at the start that fix nothing.
+_STEP: Final = 0.17
+# The rounds before the first step, and after each one.
 _STEP_ROUNDS: Final = 3
-_SHARPENING_STEPS: Final = 3
 # The concavity in the first of those rounds, its factor in each, and its limit; in units of the tier.
-_FIRST_CONCAVITY: Final = 0.2
+_FIRST_CONCAVITY: Final = 0.06
 _CONCAVITY_GROWTH: Final = 1.2
-_MAX_CONCAVITY: Final = 1.2
+_MAX_CONCAVITY: Final = 0.25
 # The LP gives up cost to make each node whole. So the concavity shrinks, down to a factor, if a dive has more
 # than this many nodes for each unit that it could gain.
 _NODES_PER_UNIT: Final = 25
@@ -75,12 +74,14 @@ _WEIGHT_NOISE: Final = 0.05
 # A spread minimum within this many pods of an integer counts as whole.
 _RISE_TOLERANCE: Final = 0.05
 # The further rounds before a dive, after each step that fixes minima.
-_DIVE_ROUNDS: Final = 3
+_DIVE_ROUNDS: Final = 2
 # A dive's mean caution grows by this with each unit of cost that it may lose, up to a limit.
 _CAUTION_PER_UNIT: Final = 0.5
 _MAX_CAUTION: Final = 7.0
 # A violation below this counts as none.
 _DIVE_VIOLATION: Final = 0.1
+# During a dive, the LP's cost errs by at most this. A larger violation means that the fixed patterns conflict.
+_DIVE_ERROR: Final = 1.0
 
 
 class PatternProgram:
@@ -156,7 +157,7 @@ class PatternProgram:
                 self._generate(_BRANCH_ROUNDS, deadline)
                 if not _FEASIBLE_BRANCH <= master.violation < _HOPELESS_BRANCH:
                     break
-            return self._may_gain and master.violation < _BRANCH_VIOLATION and not deadline.expired
+            return self._may_gain() and master.violation < _BRANCH_VIOLATION and not deadline.expired
 
         self._keep_minima()
         return starts.branch(self.master, self._freed, self._fixed, solve, self._random)
@@ -167,10 +168,7 @@ class PatternProgram:
         If it fails in some `seconds`, the dive's result may exceed rows, which local search can often repair.
         """
         master = self.master
-        fewest, most = _SETTLING_ROUNDS
-        n_rounds = min(max(_SETTLING_WORK // max(len(self._freed.block), 1), fewest), most)
-        # CP-SAT needs varied patterns, and an LP that has settled uses only a few.
-        self._generate(fewest if seconds else n_rounds, deadline)
+        self._generate(_SETTLING_ROUNDS, deadline)
         prices = master.prices.copy()
         if not self._dive(max_nodes if seconds else 0, deadline):
             return None
@@ -178,7 +176,7 @@ class PatternProgram:
             return self._fixed
         master.set_concavity(0.0)
         patterns = self._freed.joined(self._generate(_COLLECTING_ROUNDS, deadline))
-        if not self._may_gain:
+        if not self._may_gain():
             return None
         patterns, lp_cost = patterns.select(np.flatnonzero(master.multiplicity[patterns.block])), master.cost
         dived = self._fixed if self._dive(0, deadline) else None
@@ -199,10 +197,9 @@ class PatternProgram:
             return dived
         return self._fixed.select(np.arange(self._n_kept)).joined(columns.chosen(values))
 
-    @property
-    def _may_gain(self) -> bool:
+    def _may_gain(self, max_error: float = math.inf) -> bool:
         """Whether the LP is cheap enough. It is solved roughly, and may err by as much as its violation."""
-        return self.master.cost - self.master.violation < self._max_cost + 0.5
+        return self.master.cost - min(self.master.violation, max_error) < self._max_cost + 0.5
 
     def _new_matrix(self) -> MatrixBuilder:
         master, limits = self.master, self._limits.copy()
@@ -236,12 +233,12 @@ class PatternProgram:
             is_safe = is_open & (rises <= self._rises)
             self._minima.fix(master, rises, is_safe if is_safe.any() else is_open)
             self._generate(_DIVE_ROUNDS, deadline)
-            if not (master.upper[variables].any() and self._may_gain):
+            if not (master.upper[variables].any() and self._may_gain()):
                 return
 
-    def _sharpen(self, n_rounds: int, concavity: float, scale: float, deadline: Deadline) -> float:
+    def _sharpen(self, concavity: float, scale: float, deadline: Deadline) -> float:
         """Run column generation while the concavity grows; return its next value."""
-        for number in range(n_rounds):
+        for number in range(_STEP_ROUNDS):
             self.master.set_concavity(scale * concavity)
             if number:
                 self.master.improve_columns(_EFFORT, self._random, deadline)
@@ -256,25 +253,24 @@ class PatternProgram:
         master = self.master
         if master.multiplicity.sum() <= n_left:
             return True
-        if not self._may_gain:
+        if not self._may_gain():
             return False
         self._fix_minima(deadline)
         margin = max(self._max_cost - master.cost, 0)
         master.start_dive(min(1 + _CAUTION_PER_UNIT * margin * self._random.uniform(0, 2), _MAX_CAUTION))
         scale = _NODES_PER_UNIT * (1 + margin) / int(master.multiplicity.sum())
         concavity, scale = _FIRST_CONCAVITY, min(max(scale, _MIN_CONCAVITY_SCALE), 1.0)
-        for _ in range(_SHARPENING_STEPS):
-            if self._may_gain:
-                concavity = self._sharpen(_STEP_ROUNDS, concavity, scale, deadline)
-        while (n_free := int(master.multiplicity.sum())) > n_left and self._may_gain:
+        if self._may_gain(_DIVE_ERROR):
+            concavity = self._sharpen(concavity, scale, deadline)
+        while (n_free := int(master.multiplicity.sum())) > n_left and self._may_gain(_DIVE_ERROR):
             chosen = self._next_columns(n_free, deadline)[: n_free - n_left]
             patterns = master.columns.select(chosen)
             self._minima.reserve(master, patterns)
             self._fixed = self._fixed.joined(patterns)
             np.subtract.at(master.columns.weight, chosen, 1)
             master.fix(patterns)
-            concavity = self._sharpen(_STEP_ROUNDS, concavity, scale, deadline)
-        return self._may_gain and (n_left > 0 or master.cost < self._max_cost + 0.5)
+            concavity = self._sharpen(concavity, scale, deadline)
+        return self._may_gain(_DIVE_ERROR if n_left else 0)
 
     def _next_columns(self, n_free: int, deadline: Deadline) -> Ints:
         """Choose the patterns of a step: the heaviest fractional ones, and the whole ones with most at stake.

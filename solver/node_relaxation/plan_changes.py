@@ -45,16 +45,15 @@ _SUBSET: Final = (6, 2.0, 0.025)
 _RACKS: Final = (40, 2.0, 0.15)
 _SLOTS: Final = (100, 2.0, 0.8)
 # The nodes and the weight of each size of dive. The pools share those weights.
-_DIVES: Final = ((28, 1.0), (75, 2.0), (LARGE_DIVE, 1.5), (100_000, 1.0))
+_DIVES: Final = ((35, 2.5), (80, 2.0), (LARGE_DIVE, 1.0), (100_000, 0.7))
 # The same for the programs in which gangs choose their domains by branching.
 _BRANCHINGS: Final = ((100, 1.5), (300, 1.5), (100_000, 0.7))
-# Anchored dives have at least some nodes. They draw the least dual value of an anchored pod from a range.
-_MIN_ANCHORED_NODES: Final = 75
-_ANCHORING_PRICES: Final = (2.0, 15.0)
+# An anchored dive draws the least dual value of an anchored pod from this range.
+_ANCHORING_PRICES: Final = (3.0, 30.0)
 # Up to this many nodes of other domains take the pods that those gangs displace.
 _MAX_OTHER_NODES: Final = 100
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
-_FREE_AT_RANDOM: Final = 0.3
+_FREE_AT_RANDOM: Final = 0.1
 # That chance is multiplied by the node's value relative to the mean, up to a limit, plus the second number.
 _MAX_SCARCITY: Final = 2.0
 _AMPLE: Final = 0.1
@@ -148,8 +147,7 @@ class PlanChanges:
             tactics.append(Tactic("slots", pool, size, weight / len(pools), seconds, seconds_per_node=0))
             for size, weight in _DIVES:
                 tactics.append(Tactic("dive", pool, size, weight / len(pools)))
-                if size >= min(_MIN_ANCHORED_NODES, int(pool.sum())):
-                    tactics.append(Tactic("anchored dive", pool, size, weight / len(pools)))
+                tactics.append(Tactic("anchored dive", pool, size, weight / len(pools)))
                 if size >= pool.sum():
                     break
         return tactics

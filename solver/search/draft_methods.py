@@ -40,7 +40,7 @@ _REPAIR_SWEEPS: Final = 0.5
 _REPAIRING_SHARE: Final = 0.5
 _MAX_REPAIRS: Final = 6
 # Excursions begin after this many programs without a gain.
-_STALLED_PROGRAMS: Final = 6
+_STALLED_PROGRAMS: Final = 20
 # In an excursion, one in this many programs may exceed the draft's cost by one unit.
 _UPHILL_PERIOD: Final = 3
 # The time of local search after each program, as a share of the program's.
