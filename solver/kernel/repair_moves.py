@@ -62,7 +62,9 @@ from .victims import has_preemptor, top_priority
 
 # The nodes that one step compares for a relocation or swap, and the absent items for an exchange.
 _TARGET_NODES: Final = 20
-_ENTERING_ITEMS: Final = 8
+_ENTERING_ITEMS: Final = 4
+# On a node with a new pod that could leave, one in this many steps considers the victims too.
+_VICTIM_PERIOD: Final = 10
 # The further draws for a target in a zone that the pod may use.
 _ZONE_DRAWS: Final = 8
 # It compares no further node once choosing devices has cost this many steps.
@@ -197,11 +199,11 @@ def _draw_entering(s: SearchArrays, item: int) -> int:
 def _draw_item(s: SearchArrays, node: int, d: int) -> int:
     """Draw an item of a node that uses a dimension and may leave the node; or `NONE`.
 
-    If a new pod qualifies, victims are considered in only a third of the calls.
+    If a new pod qualifies, victims are seldom considered.
     """
     chosen = NONE
     for kind in range(N_NODE_LISTS):  # its new pods, and then its victims
-        if chosen != NONE and random_below(s, 3):
+        if chosen != NONE and random_below(s, _VICTIM_PERIOD):
             break
         n_candidates = 0
         item = first_item(s, node, kind)

@@ -67,9 +67,9 @@ _CHAIN_RATIO: Final = 0.6
 _CHAIN_RATIO_FOR_GANGS: Final = 3.0
 # Annealing takes this share of a search's time, with a constant patience.
 _ANNEALING_SHARE: Final = 0.85
-_ANNEALING_PATIENCE: Final = 96
+_ANNEALING_PATIENCE: Final = 64
 # It draws its first temperature from a range, since gangs need more than single pods, and cools by a factor.
-_FIRST_TEMPERATURES: Final = (0.5, 5.0)
+_FIRST_TEMPERATURES: Final = (0.3, 3.0)
 _COOLING: Final = 12
 # Capacity that is freed counts with this share of its dual value there, since only some of it gets used.
 _FREED_VALUE: Final = 0.6
