@@ -47,7 +47,7 @@ class LocalSearchMethod(Method):
     """A turn of local search. The first one starts the engines."""
 
     name = "local search"
-    time_weight = 6.0
+    time_weight = 4.0
     concurrent = True
 
     def __init__(self, state: SearchState, arrays: ArraySearch, baseline: Baseline | None = None) -> None:

@@ -36,7 +36,7 @@ _MEDIUM_FORM: Final = 10_000
 # The seconds of a first trial on a larger form.
 _TRIAL_SECONDS: Final = 1.5
 # The weight unless the form is small: in the first open tier, which it may prove, and below that.
-_LARGE_WEIGHT: Final = 1.5
+_LARGE_WEIGHT: Final = 1.0
 _LARGE_WEIGHT_BELOW: Final = 0.3
 # Beyond this many, it cannot close a gap in useful time.
 _LARGEST_FORM: Final = 40_000
