@@ -80,7 +80,7 @@ _CAUTION_PER_UNIT: Final = 0.5
 _MAX_CAUTION: Final = 7.0
 # A violation below this counts as none.
 _DIVE_VIOLATION: Final = 0.1
-# During a dive, the LP's cost errs by at most this. A larger violation means that the fixed patterns conflict.
+# During a dive, the LP's cost errs by at most this. A larger violation means that fixed patterns conflict.
 _DIVE_ERROR: Final = 1.0
 
 
@@ -88,6 +88,7 @@ class PatternProgram:
     """The solutions up to `max_cost` that change only a `plan`'s free patterns. It copies the `master`.
 
     The `closed` variables get no further pods. With `kept_starts`, each gang stays in its domain.
+    After `solve`, `lp_cost` is the LP's cost before any pattern was fixed.
     """
 
     def __init__(
@@ -112,7 +113,7 @@ class PatternProgram:
         if kept_starts is not None:
             kept_starts.keep(self.master, plan)
             self._is_open[kept_starts.variables] = False
-        self._max_cost, self._random = max_cost, random
+        self._max_cost, self._random, self.lp_cost = max_cost, random, math.inf
         # A dive changes these, but the program keeps the slots of its patterns open.
         self._n_kept, self._limits = len(self._fixed.block), self.master.row_limits.copy()
         self._n_nodes, self._n_pods = (
@@ -169,7 +170,7 @@ class PatternProgram:
         """
         master = self.master
         self._generate(_SETTLING_ROUNDS, deadline)
-        prices = master.prices.copy()
+        prices, self.lp_cost = master.prices.copy(), master.cost
         if not self._dive(max_nodes if seconds else 0, deadline):
             return None
         if not seconds:
@@ -256,6 +257,7 @@ class PatternProgram:
         if not self._may_gain():
             return False
         self._fix_minima(deadline)
+        self.lp_cost = master.cost
         margin = max(self._max_cost - master.cost, 0)
         master.start_dive(min(1 + _CAUTION_PER_UNIT * margin * self._random.uniform(0, 2), _MAX_CAUTION))
         scale = _NODES_PER_UNIT * (1 + margin) / int(master.multiplicity.sum())

@@ -44,9 +44,9 @@ if TYPE_CHECKING:
 _SUBSET: Final = (6, 2.0, 0.025)
 _RACKS: Final = (40, 2.0, 0.15)
 _SLOTS: Final = (100, 2.0, 0.8)
-# The nodes and the weight of each size of dive. The pools share those weights.
-_DIVES: Final = ((35, 2.5), (80, 2.0), (LARGE_DIVE, 1.0), (100_000, 0.7))
-# The same for the programs in which gangs choose their domains by branching.
+# The nodes, the weight and the `intended_gain` of each size of dive. The pools share those weights.
+_DIVES: Final = ((35, 1.5, 0.0), (60, 3.5, 3.0), (LARGE_DIVE, 0.8, 0.0), (100_000, 0.7, 0.0))
+# The nodes and the weight of the programs in which gangs choose their domains by branching.
 _BRANCHINGS: Final = ((100, 1.5), (300, 1.5), (100_000, 0.7))
 # An anchored dive draws the least dual value of an anchored pod from this range.
 _ANCHORING_PRICES: Final = (3.0, 30.0)
@@ -145,9 +145,9 @@ class PlanChanges:
             size, weight, seconds = _SLOTS
             # They go first, since one often attains the bound if nodes hold few pods.
             tactics.append(Tactic("slots", pool, size, weight / len(pools), seconds, seconds_per_node=0))
-            for size, weight in _DIVES:
-                tactics.append(Tactic("dive", pool, size, weight / len(pools)))
-                tactics.append(Tactic("anchored dive", pool, size, weight / len(pools)))
+            for size, weight, gain in _DIVES:
+                tactics.append(Tactic("dive", pool, size, weight / len(pools), intended_gain=gain))
+                tactics.append(Tactic("anchored dive", pool, size, weight / len(pools), intended_gain=gain))
                 if size >= pool.sum():
                     break
         return tactics
@@ -174,11 +174,13 @@ class PlanChanges:
         deadline: Deadline,
         *,
         moves_waste: bool = True,
+        max_rise: int = -1,
     ) -> Change:
         """Solve one program. A dive frees no more nodes than it can handle in about some `seconds`.
 
         `pinned` has the classes that local search would put back on their nodes. If it `moves_waste`, the
-        result may cost as much as the plan (`SubsetProgram.solve`).
+        result may cost as much as the plan (`SubsetProgram.solve`). That of a dive exceeds the `costs` by at
+        most `max_rise`.
         """
         start, attempt = peek_clock(), self._portfolio.choose(master.tier, seconds)
         priced, rigid = self._price(master, plan), list(self._rigid_classes | pinned)
@@ -186,7 +188,7 @@ class PlanChanges:
         if attempt.tactic.kind in {"subset", "racks"}:
             hint = self._solve_subset(attempt, priced, rigid, exact_seconds, moves_waste=moves_waste)
         else:
-            hint = self._dive(attempt, priced, rigid, costs[-1] - 1, exact_seconds, deadline)
+            hint = self._dive(attempt, priced, rigid, costs[-1], max_rise, exact_seconds, deadline)
         self._portfolio.resize(attempt, peek_clock() - program_start)
         return Change(hint, lambda saving: self._portfolio.record(attempt, peek_clock() - start, saving))
 
@@ -237,7 +239,8 @@ class PlanChanges:
         attempt: Attempt,
         priced: _PricedPlan,
         rigid: list[int],
-        max_cost: int,
+        cost: int,
+        max_rise: int,
         exact_seconds: float,
         deadline: Deadline,
     ) -> Assignment | None:
@@ -251,11 +254,12 @@ class PlanChanges:
         is_free = np.isin(np.arange(len(priced.waste)), nodes[:n_free])
         starts = programs.starts if programs.has_gangs else None
         program = PatternProgram(
-            master, priced.patterns, is_free, max_cost, programs.minima, self._random, closed, starts
+            master, priced.patterns, is_free, cost + max_rise, programs.minima, self._random, closed, starts
         )
         if attempt.tactic.kind == "anchored dive":
             program.anchor_pods(self._anchoring_price())
         solution = program.solve(programs.sizes, n_nodes, exact_seconds, deadline)
+        self._portfolio.record_promise(attempt, cost - program.lp_cost)
         return None if solution is None else from_patterns(self._model, master, solution, plan, is_free)
 
     def _anchoring_price(self) -> float:

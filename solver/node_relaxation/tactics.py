@@ -29,6 +29,9 @@ _TIME_LIMIT: Final = 4.0
 # The nodes change by this power of the ratio between the intended and the actual time, down to a minimum.
 _ADAPTATION: Final = 0.12
 _MIN_NODES: Final = 3
+# A dive that aims at a gain grows or shrinks by this factor after each program, down to a minimum.
+_GROWTH: Final = 1.2
+_MIN_DIVE_NODES: Final = 25
 
 # The factor by which a tactic's earlier programs count less in its recent rate with each new one.
 _FADING: Final = 0.7
@@ -47,6 +50,8 @@ class Tactic:
     ----------
     exact_seconds : float
         If it uses CP-SAT, the time that a program should take. `sizes` adapt to that, by tier.
+    intended_gain : float
+        If positive, they adapt so that the LP of every second program promises this gain.
     debts : dict
         By tier: its time so far, each second divided by its weight at that time. A running program counts
         with its expected time, so that other threads choose other tactics.
@@ -57,6 +62,7 @@ class Tactic:
     size: float
     weight: float
     exact_seconds: float = 0.0
+    intended_gain: float = 0.0
     sizes: dict[int, float] = field(default_factory=dict)
     seconds_per_node: float = 2.5e-3
     is_timed: bool = False
@@ -122,6 +128,12 @@ class Portfolio:
         if attempt.seconds:
             size = attempt.usual_size * (attempt.seconds / seconds) ** _ADAPTATION
             tactic.sizes[attempt.tier] = max(size, _MIN_NODES)
+
+    def record_promise(self, attempt: Attempt, gain: float) -> None:
+        """Record the gain that the LP of a dive has promised."""
+        if intended_gain := attempt.tactic.intended_gain:
+            size = attempt.usual_size * (_GROWTH if gain < intended_gain else 1 / _GROWTH)
+            attempt.tactic.sizes[attempt.tier] = max(size, _MIN_DIVE_NODES)
 
     def record(self, attempt: Attempt, seconds: float, saving: float) -> None:
         """Record the time of a program and its repair, and the cost that it saved."""

@@ -226,8 +226,9 @@ class Patterns(RelaxedMethod):
         with search_lock_released():
             if needs_guide:
                 master = guides.guide(master, costs[-1], start, min(end, Deadline.after(seconds)))
+            max_rise = costs_to_beat[-1] - 1 - costs[-1]
             return changes.improve(
-                master, costs_to_beat, start, pinned, seconds, end, moves_waste=problem.has_drafts
+                master, costs, start, pinned, seconds, end, moves_waste=problem.has_drafts, max_rise=max_rise
             )
 
     def _end_of_program(self) -> Deadline:
