@@ -87,6 +87,23 @@ def test_time_goes_to_the_tactic_that_gains_and_is_shared_again_once_it_stalls()
     assert stalled[20] < 5 * stalled[100]
 
 
+@pytest.mark.parametrize("nodes_per_unit, size", [(1, 25), (15, 45), (100, 300), (10_000, 500)])
+def test_a_dive_frees_as_many_nodes_as_promise_its_intended_gain(nodes_per_unit, size):
+    tactic = Tactic("dive", np.ones(500, dtype=bool), 60, 1, intended_gain=3)
+    portfolio, sizes = Portfolio([tactic], np.random.default_rng(0)), []
+    for _ in range(60):
+        attempt = portfolio.choose(tier=1, seconds=10)
+        portfolio.record_promise(attempt, attempt.n_nodes / nodes_per_unit)
+        sizes.append(attempt.usual_size)
+    assert np.median(sizes[20:]) == pytest.approx(size, rel=0.2)
+
+
+def test_a_dive_without_an_intended_gain_keeps_its_size():
+    portfolio = Portfolio([Tactic("dive", np.ones(500, dtype=bool), 60, 1)], np.random.default_rng(0))
+    portfolio.record_promise(portfolio.choose(tier=1, seconds=10), 0)
+    assert portfolio.choose(tier=1, seconds=10).usual_size == 60
+
+
 def test_two_threads_choose_different_tactics():
     tactics = [Tactic("dive", np.ones(500, dtype=bool), size, 1) for size in (80, 100)]
     portfolio = Portfolio(tactics, np.random.default_rng(0))

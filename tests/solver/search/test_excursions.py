@@ -42,7 +42,7 @@ class Path(Patterns):
         step = start.nodes[0] + 1
         return Change(at(step) if step < len(self.costs) and (self.costs[step],) < costs_to_beat else None)
 
-    def draft_costs(self, n_programs=40):
+    def draft_costs(self, n_programs=60):
         """Return the draft's cost after each program."""
         costs = []
         for _ in range(n_programs):
