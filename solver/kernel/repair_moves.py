@@ -63,8 +63,6 @@ from .victims import has_preemptor, top_priority
 # The nodes that one step compares for a relocation or swap, and the absent items for an exchange.
 _TARGET_NODES: Final = 20
 _ENTERING_ITEMS: Final = 4
-# On a node with a new pod that could leave, one in this many steps considers the victims too.
-_VICTIM_PERIOD: Final = 10
 # The further draws for a target in a zone that the pod may use.
 _ZONE_DRAWS: Final = 8
 # It compares no further node once choosing devices has cost this many steps.
@@ -196,16 +194,17 @@ def _draw_entering(s: SearchArrays, item: int) -> int:
     return int(smallest)
 
 
-def _draw_item(s: SearchArrays, node: int, d: int) -> int:
+def _draw_item(s: SearchArrays, node: int, d: int, tier: int) -> int:
     """Draw an item of a node that uses a dimension and may leave the node; or `NONE`.
 
-    If a new pod qualifies, victims are seldom considered.
+    If a new pod qualifies, victims are considered in only a third of the calls. One that can leave only in
+    an exchange seldom helps, so it is chosen in a third of those.
     """
-    chosen = NONE
+    chosen = new_pod = NONE
     for kind in range(N_NODE_LISTS):  # its new pods, and then its victims
-        if chosen != NONE and random_below(s, _VICTIM_PERIOD):
+        if chosen != NONE and random_below(s, 3):
             break
-        n_candidates = 0
+        new_pod, n_candidates = chosen, 0
         item = first_item(s, node, kind)
         while is_item(s, item):
             if s.load[item, d] > 0 and _may_leave_node(s, item):
@@ -213,7 +212,9 @@ def _draw_item(s: SearchArrays, node: int, d: int) -> int:
                 if random_below(s, n_candidates) == 0:  # reservoir sampling
                     chosen = item
             item = s.next[item]
-    return chosen
+    if new_pod == NONE or not is_victim(s, chosen) or _may_exchange(s, chosen, NONE, tier):
+        return chosen
+    return new_pod if random_below(s, 3) else chosen
 
 
 def draw_smaller(s: SearchArrays, item: int, d: int) -> int:
@@ -358,7 +359,7 @@ def _best_exchange(
 
 def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
     """Make the best of some relocations, swaps and exchanges of one item, if it lowers the overload."""
-    item = _draw_item(s, source, d)
+    item = _draw_item(s, source, d, tier)
     if item == NONE:
         return False
     removal_change = overload_change(s, source, NONE, item)

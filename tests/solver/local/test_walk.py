@@ -72,8 +72,9 @@ def test_hint_that_puts_several_pods_on_a_node_without_their_affinity_is_repaire
     assert len(set(search.best.assignment.nodes)) == 1
 
 
+@pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("extra_cost, expected_costs", [(3, (1, 0, 0, 0)), (4, (0, 0, 0, 4))])
-def test_an_insertion_at_the_cost_of_a_low_tier_spares_the_tiers_between(extra_cost, expected_costs):
+def test_an_insertion_at_the_cost_of_a_low_tier_spares_the_tiers_between(extra_cost, expected_costs, seed):
     """One victim of priority 5 would make room, and so would four of priority 0."""
     index = build_cluster(
         cluster(
@@ -84,7 +85,7 @@ def test_an_insertion_at_the_cost_of_a_low_tier_spares_the_tiers_between(extra_c
         )
     )
     with metering():
-        search = new_local_search(build_problem(index), SolveOptions(), NEVER)
+        search = new_local_search(build_problem(index), SolveOptions(seed=seed), NEVER)
         with search._walk() as (walk, _):  # noqa: SLF001
             walk.load(assignment_of(search.model, Outcome()))
             walk._run(INSERT_AT_COST, np.array([0]), 4, 64, extra_cost)  # noqa: SLF001
