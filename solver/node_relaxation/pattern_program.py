@@ -5,7 +5,7 @@ nodes leave, and offer `slots`. The program is a restriction, so it gives no bou
 
 A *dive*, which fixes the patterns that the LP uses most, generates them. It alone decides on the nodes beyond
 those that CP-SAT can handle. The master's method ends in the middle of the optimal solutions, where all
-weights are small. So a dive adds a concave cost, which drives most weights to 0 or 1 at nearly the same cost.
+weights are small. So a dive adds a concave cost, which moves weights towards 0 or 1 at nearly the same cost.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ _CAUTION_PER_UNIT: Final = 0.5
 _MAX_CAUTION: Final = 7.0
 # A violation below this counts as none.
 _DIVE_VIOLATION: Final = 0.1
-# During a dive, the LP's cost errs by at most this. A larger violation means that fixed patterns conflict.
+# A dive allows for this much error in the LP's cost. A larger violation suggests conflicting patterns.
 _DIVE_ERROR: Final = 1.0
 
 
@@ -199,7 +199,7 @@ class PatternProgram:
         return self._fixed.select(np.arange(self._n_kept)).joined(columns.chosen(values))
 
     def _may_gain(self, max_error: float = math.inf) -> bool:
-        """Whether the LP is cheap enough. It is solved roughly, and may err by as much as its violation."""
+        """Whether the roughly solved LP is cheap enough, allowing for its violation up to `max_error`."""
         return self.master.cost - min(self.master.violation, max_error) < self._max_cost + 0.5
 
     def _new_matrix(self) -> MatrixBuilder:

@@ -179,8 +179,8 @@ class PlanChanges:
         """Solve one program. A dive frees no more nodes than it can handle in about some `seconds`.
 
         `pinned` has the classes that local search would put back on their nodes. If it `moves_waste`, the
-        result may cost as much as the plan (`SubsetProgram.solve`). That of a dive exceeds the `costs` by at
-        most `max_rise`.
+        result may cost as much as the plan (`SubsetProgram.solve`). A dive seeks a cost of at most the last
+        of the `costs` plus `max_rise`, so the default asks for a gain.
         """
         start, attempt = peek_clock(), self._portfolio.choose(master.tier, seconds)
         priced, rigid = self._price(master, plan), list(self._rigid_classes | pinned)

@@ -51,7 +51,7 @@ class Tactic:
     exact_seconds : float
         If it uses CP-SAT, the time that a program should take. `sizes` adapt to that, by tier.
     intended_gain : float
-        If positive, they adapt so that the LP of every second program promises this gain.
+        If positive, `sizes` adapt until the LP promises at least this gain in half of the programs.
     debts : dict
         By tier: its time so far, each second divided by its weight at that time. A running program counts
         with its expected time, so that other threads choose other tactics.
